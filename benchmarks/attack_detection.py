@@ -27,7 +27,7 @@ from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import apply, difference
-from tclearn.fl.validate import Bar, Reason, Thresholds, evaluate, validate
+from tclearn.fl.validate import AcceptanceThreshold, Reason, Thresholds, evaluate, validate
 
 HOSPITAL_COUNT = 5
 ACCEPT_MIN = 4
@@ -71,7 +71,7 @@ def judge(coalition: Coalition, weights: Weights) -> list[Reason]:
             MODEL,
             file,
             claim,
-            Bar(coalition.best_global_ppm, local_ppm),
+            AcceptanceThreshold(coalition.best_global_ppm, local_ppm),
             THRESHOLDS,
             cohort.global_set,
             share.local,

@@ -39,7 +39,7 @@ from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validate import Bar, Thresholds, evaluate, validate
+from tclearn.fl.validate import AcceptanceThreshold, Thresholds, evaluate, validate
 
 HOSPITAL_COUNT = 5
 SEED = 42
@@ -83,7 +83,7 @@ def learning(repeat: int) -> dict[str, float]:
     train_ns = median_ns(lambda: train(MODEL, weights, share.train, TRAINING, SEED), repeat)
     file = to_bytes(weights)
     claim = claim_for(file, evaluate(MODEL, weights, cohort.global_set, "accuracy"))
-    bar, thresholds = Bar(0, 0), Thresholds(0, 0, "accuracy")
+    bar, thresholds = AcceptanceThreshold(0, 0), Thresholds(0, 0, "accuracy")
 
     def judge() -> object:
         sets = (cohort.global_set, share.local)

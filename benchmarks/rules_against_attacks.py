@@ -27,7 +27,7 @@ from tclearn.fl.cohort.sources import read_files
 from tclearn.fl.collusion import a_little, admitted_beside, inner_product, min_max, within
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.round import Combination, step
-from tclearn.fl.training.kernel import Slices, slice_logits, slices_of, train_slices
+from tclearn.fl.training.kernel import StackedSamples, slice_logits, slices_of, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 
@@ -136,10 +136,10 @@ def balanced(scores: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
     return torch.stack(recalls).mean(0)
 
 
-def repeated(slices: Slices, cells: int) -> Slices:
+def repeated(slices: StackedSamples, cells: int) -> StackedSamples:
     """The same sets for every cell of the table."""
     features, targets = (each.repeat(cells, 1, 1) for each in (slices.features, slices.targets))
-    return Slices(features, targets, np.tile(slices.sizes, cells))
+    return StackedSamples(features, targets, np.tile(slices.sizes, cells))
 
 
 def play(

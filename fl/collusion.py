@@ -24,7 +24,7 @@ Passes = Callable[[torch.Tensor], torch.Tensor]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Scene:
+class AttackerKnowledge:
     """What colluders know before they hand anything in."""
 
     honest: torch.Tensor

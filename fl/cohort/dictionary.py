@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import numpy as np
 
-from ..tables.gaps import Gaps
+from ..tables.gaps import MissingValues
 from .dataset import Dataset, Labels, Measurements, Rows
 from .oddities import of_categories, of_numbers, of_sites
 from .spec import TableSpec
@@ -171,7 +171,7 @@ def _with_classes(entry: Entry, spec: TableSpec) -> Entry:
     """Say which values are which class, where some are one."""
     if entry.role != "outcome" or not spec.positive:
         return entry
-    positive = Gaps(spec.positive)
+    positive = MissingValues(spec.positive)
     classes = {
         which: ", ".join(repr(name) for name in entry.values.names if (name in positive) is sign)
         for which, sign in (("positive", True), ("negative", False))

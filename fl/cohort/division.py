@@ -16,7 +16,7 @@ import numpy as np
 from ..errors import LeakError, SpecError, SplitError
 from .dataset import FOR_G, FOR_T, Dataset, Labels, Rows
 from .partition import SAMPLES_MIN, BySite, Dirichlet, Iid, Partition, Quantity, parts_of
-from .units import Units, repeats, rows_of, units_of
+from .units import PatientGroups, repeats, rows_of, units_of
 
 LOCAL_SAMPLES_MIN = 5
 ALPHA_MIN = 0.001
@@ -239,7 +239,7 @@ def _public(fractions: Fractions) -> tuple[tuple[int, int], ...]:
 
 
 def _public_set(
-    units: Units,
+    units: PatientGroups,
     rest: Rows,
     kept_for: int,
     ppm: int,
@@ -258,7 +258,7 @@ def _public_set(
 
 
 def _stratified(
-    units: Units, given: Rows, count: int, generator: np.random.Generator
+    units: PatientGroups, given: Rows, count: int, generator: np.random.Generator
 ) -> tuple[Rows, Rows]:
     """Draw `count` patients in the proportions of classes and sites; return them and the others.
 
@@ -273,7 +273,7 @@ def _stratified(
     return chosen, np.setdiff1d(given, chosen)
 
 
-def _table(units: Units, given: Rows) -> Labels:
+def _table(units: PatientGroups, given: Rows) -> Labels:
     """Count patients by class and site."""
     counts = np.zeros((units.labels.max() + 1, units.sites.max() + 1), dtype=np.int64)
     np.add.at(counts, (units.labels[given], units.sites[given]), 1)

@@ -17,7 +17,7 @@ import pyarrow.compute as compute
 from ..errors import DataError
 from ..tables.cells import names_in
 from ..tables.dates import orders_of
-from ..tables.gaps import CLASSES_TOO, Gaps, is_usual
+from ..tables.gaps import CLASSES_TOO, MissingValues, is_usual
 from ..tables.header import looks_like_number
 from ..tables.measurements import unit_of
 from ..tables.numbers import sign_shown
@@ -51,7 +51,7 @@ _PATIENTS: Final = ("patient", "subject", "participant", "person", "mrn", "pid",
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Proposal:
+class InferredTable:
     """What may be learned from a table, and how."""
 
     spec: TableSpec
@@ -64,7 +64,7 @@ class Proposal:
     """Why columns are left out, a sentence each."""
 
 
-def proposed(table: Table, name: str, given: TableSpec, fractions: Fractions) -> Proposal:
+def proposed(table: Table, name: str, given: TableSpec, fractions: Fractions) -> InferredTable:
     """Propose what the columns of a table are.
 
     Args:
@@ -90,7 +90,7 @@ def proposed(table: Table, name: str, given: TableSpec, fractions: Fractions) ->
             remarks.append(f"{column!r} is left out: {reason}")
     dataset = dataset_of(name, {"": table}, spec)
     hospitals = hospital_count(dataset, fractions) if spec.label else 0
-    return Proposal(spec, dataset, hospitals, tuple(remarks))
+    return InferredTable(spec, dataset, hospitals, tuple(remarks))
 
 
 def _gaps_in(table: Table) -> Iterator[str]:
@@ -104,7 +104,7 @@ def _gaps_in(table: Table) -> Iterator[str]:
 def _words(column: Column) -> list[str]:
     """Return the texts of a column that are no numbers; the empty one for a missing value."""
     if not is_text(column):
-        values = names_in(column, Gaps(()))
+        values = names_in(column, MissingValues(()))
         return [""] if (values.codes < 0).any() else []
     others = column.filter(compute.invert(compute.match_substring_regex(column, r"^[+-]?[.,]?\d")))
     found: list[str] = others.unique().to_pylist()

@@ -11,7 +11,7 @@ import numpy as np
 
 from ..errors import DataError
 from ..tables.cells import names_in, text_at, whole_numbers
-from ..tables.gaps import CLASSES_TOO, Gaps, as_number, is_usual
+from ..tables.gaps import CLASSES_TOO, MissingValues, as_number, is_usual
 from ..tables.names import Names, alike, indexed, renamed, together
 from ..tables.table import Table, is_text
 from ..text import folded, shown
@@ -39,7 +39,7 @@ def classes(
         DataError: An outcome is missing, or nothing shows what a value means.
     """
     name, where = spec.label, f"{tables[0].path}, column {spec.label!r}"
-    found = _complete(tables, name, spec, Gaps((*spec.positive, *spec.negative)))
+    found = _complete(tables, name, spec, MissingValues((*spec.positive, *spec.negative)))
     for group in alike([text for text in found.texts if as_number(text) is None]):
         said = " and ".join(map(shown, group))
         raise DataError(f"{where}: the classes {said} differ in spelling only; write them alike")
@@ -67,7 +67,7 @@ def sites(tables: Mapping[str, Table], spec: TableSpec) -> tuple[Labels | None, 
         DataError: A site is missing, or one that is merged does not occur.
     """
     if spec.site is not None:
-        found = _complete(list(tables.values()), spec.site, spec, Gaps(()))
+        found = _complete(list(tables.values()), spec.site, spec, MissingValues(()))
     elif len(tables) > 1:
         lengths = [len(table) for table in tables.values()]
         found = Names(np.repeat(np.arange(len(tables)), lengths), tuple(tables), ())
@@ -107,7 +107,7 @@ def patients(
     return whose, (remark,) if alone else ()
 
 
-def _numbered(table: Table, name: str, gaps: Gaps) -> tuple[Labels, int]:
+def _numbered(table: Table, name: str, gaps: MissingValues) -> tuple[Labels, int]:
     """Return the patients of one table, less than its length, and how many rows have none."""
     column = table.cells(name)
     numbers = whole_numbers(column)
@@ -133,7 +133,7 @@ def _numbered(table: Table, name: str, gaps: Gaps) -> tuple[Labels, int]:
     return codes, int(unknown.sum())
 
 
-def _complete(tables: Sequence[Table], name: str, spec: TableSpec, sure: Gaps) -> Names:
+def _complete(tables: Sequence[Table], name: str, spec: TableSpec, sure: MissingValues) -> Names:
     """Return the names in a column of which none may be missing.
 
     Args:
@@ -171,7 +171,7 @@ def _complete(tables: Sequence[Table], name: str, spec: TableSpec, sure: Gaps) -
 
 def _positive(where: str, found: Names, spec: TableSpec) -> tuple[Labels, tuple[str, ...]]:
     """Return 1 for the classes that are declared to be positive, and 0 for those that are not."""
-    positive, negative = Gaps(spec.positive), Gaps(spec.negative)
+    positive, negative = MissingValues(spec.positive), MissingValues(spec.negative)
     of_texts = np.array([text in positive for text in found.texts])
     labels = of_texts[found.codes].astype(np.int64)
     if labels.all() or not labels.any():
@@ -189,7 +189,7 @@ def _positive(where: str, found: Names, spec: TableSpec) -> tuple[Labels, tuple[
     return labels, ("negative", "positive")
 
 
-def _are_degrees(texts: Sequence[str], positive: Gaps) -> bool:
+def _are_degrees(texts: Sequence[str], positive: MissingValues) -> bool:
     """Whether classes are whole numbers without a gap between them, the positive ones on top."""
     numbers = sorted({value for text in texts if isinstance(value := as_number(text), int)})
     if len(numbers) < len(texts) or numbers[-1] - numbers[0] >= len(numbers):
@@ -241,7 +241,7 @@ def _place(tables: Sequence[Table], row: int) -> tuple[Table, int]:
 
 
 def _refuse_unknown(table: Table, name: str, text: str) -> None:
-    names = names_in(table.cells(name), Gaps((text,)))
+    names = names_in(table.cells(name), MissingValues((text,)))
     rows = np.flatnonzero(names.codes < 0)
     what = f"the patient is unknown ({shown(text)})" if text else "the cell is empty"
     many = f", as in {len(rows)} rows" if len(rows) > 1 else ""

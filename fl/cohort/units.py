@@ -17,7 +17,7 @@ REPEATS_MAX = 0.1
 are no repeats."""
 
 
-class Units(NamedTuple):
+class PatientGroups(NamedTuple):
     """The patients of a data set; where each has one row, patient and row have one number."""
 
     of_rows: Rows
@@ -30,7 +30,7 @@ class Units(NamedTuple):
     """What the file keeps him for."""
 
 
-def units_of(dataset: Dataset) -> Units:
+def units_of(dataset: Dataset) -> PatientGroups:
     """Find the patients, numbered in the order in which they first appear."""
     whose = repeats(dataset) if dataset.patients is None else dataset.patients
     _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
@@ -42,7 +42,7 @@ def units_of(dataset: Dataset) -> Units:
     np.maximum.at(sites, of_rows, none if dataset.sites is None else dataset.sites)
     kept = none if dataset.reserved is None else dataset.reserved.astype(np.int64)
     np.maximum.at(reserved, of_rows, kept)
-    return Units(of_rows, labels, sites, reserved)
+    return PatientGroups(of_rows, labels, sites, reserved)
 
 
 def repeats(dataset: Dataset) -> Rows:
@@ -91,6 +91,6 @@ def repeat_count(dataset: Dataset) -> int:
     return len(dataset) - len(np.unique(repeats(dataset)))
 
 
-def rows_of(units: Units, chosen: Rows) -> Rows:
+def rows_of(units: PatientGroups, chosen: Rows) -> Rows:
     """Return the rows of some patients, in the order of the data set."""
     return np.flatnonzero(np.isin(units.of_rows, chosen)).astype(np.int64)

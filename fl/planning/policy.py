@@ -20,7 +20,7 @@ from numpy.typing import NDArray
 
 from ..cohort import Samples
 from ..model import ModelSpec, Weights, logits, unflatten
-from ..training.kernel import Slices, train_slices
+from ..training.kernel import StackedSamples, train_slices
 from ..training.spec import TrainingSpec
 from .dosing import WEEKS, DosePlanning
 
@@ -72,7 +72,7 @@ def improve_policies(
             for each in zip(*lessons, strict=True)
         )
         step = replace(training, epochs=1, batch_size=int(sizes.max()))
-        found = train_slices(spec, found, Slices(features, targets, sizes), keys, step)
+        found = train_slices(spec, found, StackedSamples(features, targets, sizes), keys, step)
     return found
 
 

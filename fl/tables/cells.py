@@ -6,12 +6,12 @@ import numpy as np
 import pyarrow as arrow
 import pyarrow.compute as compute
 
-from .gaps import NUMBER_CHARACTERS_MAX, Gaps
+from .gaps import NUMBER_CHARACTERS_MAX, MissingValues
 from .names import Codes, Names
 from .table import Column, Truths, is_text
 
 
-def names_in(column: Column, gaps: Gaps) -> Names:
+def names_in(column: Column, gaps: MissingValues) -> Names:
     """Return the names in a column; an empty cell has none."""
     coded = as_text(column).fill_null("").dictionary_encode()
     words = coded.dictionary.to_pylist()

@@ -55,7 +55,7 @@ def as_number(text: str) -> int | float | None:
     return int(value) if value.is_integer() else value
 
 
-class Gaps:
+class MissingValues:
     """The texts that are declared to stand for a missing value: `-9` is also `-9.0` and `-9,0`."""
 
     def __init__(self, texts: Iterable[str]) -> None:

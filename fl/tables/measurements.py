@@ -12,9 +12,9 @@ import pyarrow.compute as compute
 from ..errors import DataError
 from ..text import shown
 from .dates import days_of, is_time, orders_of
-from .gaps import Gaps, is_usual
+from .gaps import MissingValues, is_usual
 from .numbers import Floats, Numbers, numbers_of
-from .rules import Rule, Sign
+from .rules import ColumnRule, Sign
 from .table import Column, Table, Truths, is_text
 
 _INFINITE: Final = frozenset({"inf", "infinity"})
@@ -23,7 +23,9 @@ _WITH_UNIT: Final = re.compile(r"([+-]?[\d.,]*\d)\s*([^\d\s.,;:/-][^\d]{0,19})")
 _FLOAT32_MAX: Final = float(np.finfo(np.float32).max)
 
 
-def measured(table: Table, name: str, rule: Rule, elsewhere: Callable[[], Sign | None]) -> Floats:
+def measured(
+    table: Table, name: str, rule: ColumnRule, elsewhere: Callable[[], Sign | None]
+) -> Floats:
     """Return a column as numbers, float64[n]; NaN where a value is missing.
 
     Args:
@@ -58,7 +60,7 @@ def measured(table: Table, name: str, rule: Rule, elsewhere: Callable[[], Sign |
     return _without(found.values, rule.gaps)
 
 
-def _typed(table: Table, name: str, rule: Rule) -> Floats:
+def _typed(table: Table, name: str, rule: ColumnRule) -> Floats:
     """The same of cells that the file gives as numbers, truths or times."""
     column = table.cells(name)
     if is_time(column):
@@ -81,7 +83,7 @@ def _typed(table: Table, name: str, rule: Rule) -> Floats:
     return _without(values, rule.gaps)
 
 
-def _without(values: Floats, gaps: Gaps) -> Floats:
+def _without(values: Floats, gaps: MissingValues) -> Floats:
     """Return the values without the numbers that stand for a missing one."""
     if not gaps.numbers:
         return values
@@ -89,7 +91,7 @@ def _without(values: Floats, gaps: Gaps) -> Floats:
 
 
 def _refuse(
-    table: Table, name: str, column: Column, odd: Truths, found: Numbers, rule: Rule
+    table: Table, name: str, column: Column, odd: Truths, found: Numbers, rule: ColumnRule
 ) -> NoReturn:
     """Say of the first cell that is no number what it is, and what to do."""
     rows = np.flatnonzero(odd)

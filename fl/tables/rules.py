@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Final, Literal
 
-from .gaps import Gaps
+from .gaps import MissingValues
 
 Sign = Literal[".", ","]
 """What stands before decimals."""
@@ -15,10 +15,10 @@ ORDERS: Final[tuple[Order, ...]] = ("year-first", "day-first", "month-first")
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class ColumnRule:
     """How the cells of a column are read as numbers."""
 
-    gaps: Gaps
+    gaps: MissingValues
     """What stands for a missing value."""
     limits: bool = False
     """Whether `<0.1` is read as 0.1, and `>100` as 100."""

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.admission import Fate
+from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.update import Update, delta_to_bytes
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.hiding.collecting import collected
@@ -73,7 +73,9 @@ class Combining:
         made, fates = mine.learner.admitted(mine.replica.model, _updates(parts))
         if made is None:
             return ()
-        chosen = [part for part, fate in zip(parts, fates, strict=True) if fate is Fate.ADMITTED]
+        chosen = [
+            part for part, fate in zip(parts, fates, strict=True) if fate is UpdateStatus.ADMITTED
+        ]
         entries = tuple(part.entry for part in chosen)
         candidate = model_candidate(
             made, state.model.tensors, self._common.rules.scheme, entries, b""

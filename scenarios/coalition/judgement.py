@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import REASON_SOUND, SCORE_COUNT_MAX
 from tclearn.crypto.digest import Digest
-from tclearn.fl.admission import Fate
+from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.update import Update, delta_from_bytes
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
@@ -118,7 +118,9 @@ def _refused(
         return None
     made, fates = learner.admitted(mine.replica.model, updates)
     entries = [each.entry for each in draft.handed_in]
-    admitted = [entry for entry, fate in zip(entries, fates, strict=True) if fate is Fate.ADMITTED]
+    admitted = [
+        entry for entry, fate in zip(entries, fates, strict=True) if fate is UpdateStatus.ADMITTED
+    ]
     if made is None or made.file != draft.file or tuple(admitted) != candidate.updates:
         return None
     left_out = [entry for entry in entries if entry not in admitted]

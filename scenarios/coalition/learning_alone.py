@@ -13,7 +13,7 @@ from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import NO_CANDIDATE, REASON_DEADLINE, Verdict, Vote
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.admission import Fate
+from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.candidate import Candidate
 from tclearn.fl.update import Update
 from tclearn.ledger import chain
@@ -143,7 +143,9 @@ class _Run:
             late = Validated(slot, NO_CANDIDATE, accept=False, reason=REASON_DEADLINE, scores=())
             return None, dict.fromkeys(self._learners, late)
         chosen = tuple(
-            entry for entry, fate in zip(entries, fates, strict=True) if fate is Fate.ADMITTED
+            entry
+            for entry, fate in zip(entries, fates, strict=True)
+            if fate is UpdateStatus.ADMITTED
         )
         refused = tuple(_refusals(entries, chosen))
         body = model_candidate(made, state.model.tensors, scheme, chosen)
@@ -152,11 +154,11 @@ class _Run:
 
     def _combined(
         self, leader: NodeId, updates: Sequence[Update]
-    ) -> tuple[Candidate | None, Sequence[Fate]]:
+    ) -> tuple[Candidate | None, Sequence[UpdateStatus]]:
         learner = self._learners[leader]
         if learner.combines:
             return learner.admitted(self.model, updates)
-        return learner.combine(self.model, updates, b""), [Fate.ADMITTED] * len(updates)
+        return learner.combine(self.model, updates, b""), [UpdateStatus.ADMITTED] * len(updates)
 
     def _judged(
         self, slot: int, name: Digest, made: Candidate, refused: tuple[tuple[str, int], ...]

@@ -16,12 +16,12 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.cohort import Samples
-from tclearn.fl.collusion import Scene
+from tclearn.fl.collusion import AttackerKnowledge
 from tclearn.fl.learning import learn
 from tclearn.fl.model import flatten, from_bytes
 from tclearn.fl.private import noised, train_privately
 from tclearn.fl.round import let_through
-from tclearn.fl.validate import Bar, least_on_global, longest_step
+from tclearn.fl.validate import AcceptanceThreshold, least_on_global, longest_step
 
 from ..scenario.faults import hospital_of
 from ..scenario.scenario import Scenario
@@ -107,7 +107,13 @@ class Lessons:
         self._joint.clear()
 
     def delta(
-        self, instance: str, slot: int, base_file: bytes, bar: Bar, *, drawn: bool = False
+        self,
+        instance: str,
+        slot: int,
+        base_file: bytes,
+        bar: AcceptanceThreshold,
+        *,
+        drawn: bool = False,
     ) -> torch.Tensor:
         """Return what an instance makes of a model in a round, float32[n_params].
 
@@ -165,7 +171,7 @@ class Lessons:
             limits[1],
             steps,
         )
-        return collude(attack, Scene(honest, own, passes))
+        return collude(attack, AttackerKnowledge(honest, own, passes))
 
     def _trained(
         self, slot: int, base_file: bytes, instances: tuple[str, ...], *, drawn: bool

@@ -6,7 +6,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.model import from_bytes
-from tclearn.fl.validate import Bar, Validation, evaluate
+from tclearn.fl.validate import AcceptanceThreshold, Validation, evaluate
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.state import ChainState
@@ -16,7 +16,7 @@ from ..coalition.candidates import claim_of
 from ..coalition.judge import FIRST_BAR, Judge
 from ..coalition.learner import TrainingPlan
 
-Bars = Mapping[NodeId, Bar]
+Bars = Mapping[NodeId, AcceptanceThreshold]
 """What a candidate is measured against, by hospital."""
 
 
@@ -31,8 +31,8 @@ class ValidationCache:
         self._blobs = blobs
         self._files: dict[Digest, bytes] = {}
         self._scores: dict[Digest, int | None] = {}
-        self._validations: dict[tuple[NodeId, Digest, Bar], Validation] = {}
-        self._raised: dict[tuple[NodeId, Digest, Bar], Bar] = {}
+        self._validations: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validation] = {}
+        self._raised: dict[tuple[NodeId, Digest, AcceptanceThreshold], AcceptanceThreshold] = {}
         self.validation_count = 0
         """Validations that were computed."""
 
@@ -74,7 +74,9 @@ class ValidationCache:
         made = self._plan.proven_sum(file, total, len(candidate.updates))
         return made == self._file(candidate)
 
-    def validation(self, node: NodeId, candidate: ModelCandidate, bar: Bar) -> Validation:
+    def validation(
+        self, node: NodeId, candidate: ModelCandidate, bar: AcceptanceThreshold
+    ) -> Validation:
         """What a hospital with this bar says of a candidate.
 
         Raises:
@@ -118,7 +120,9 @@ class ValidationCache:
         file, best = self._blobs.get(last.model.file), last.best_score if last.height else None
         return {node: self._judges[node].bar_after(bar, file, best) for node, bar in bars.items()}
 
-    def _raise(self, node: NodeId, bar: Bar, candidate: ModelCandidate) -> Bar:
+    def _raise(
+        self, node: NodeId, bar: AcceptanceThreshold, candidate: ModelCandidate
+    ) -> AcceptanceThreshold:
         key = (node, candidate_digest(candidate), bar)
         if key not in self._raised:
             file = self._file(candidate)

@@ -14,8 +14,8 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..errors import shown
 from .errors import TrustError
-from .graph import ORGANISATION, Member, TrustGraph
-from .quorum_sets import Named, Nested, expect_list, expect_name, expect_object
+from .graph import ORGANISATION, TrustGraph, TrustNode
+from .quorum_sets import NamedSetReader, NestedSetReader, expect_list, expect_name, expect_object
 from .read_json import read_json
 
 NODES_MAX: Final = 10_000
@@ -68,7 +68,7 @@ def read_organisations(path: Path) -> dict[NodeId, str]:
 
 
 def _listed(entries: list[Any], path: Path) -> TrustGraph:
-    sets = Nested()
+    sets = NestedSetReader()
 
     def one(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
         core = "publicKey" not in entry and "node" in entry
@@ -81,7 +81,7 @@ def _listed(entries: list[Any], path: Path) -> TrustGraph:
 
 
 def _named(tree: Mapping[str, Any], path: Path) -> TrustGraph:
-    sets = Named(expect_object(tree["qsets"], f"{path}: qsets"), f"{path}: qsets")
+    sets = NamedSetReader(expect_object(tree["qsets"], f"{path}: qsets"), f"{path}: qsets")
 
     def one(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
         name = entry.get("qset")
@@ -94,7 +94,7 @@ def _named(tree: Mapping[str, Any], path: Path) -> TrustGraph:
 def _graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
     if len(entries) > NODES_MAX:
         raise TrustError(f"{path}: expected at most {NODES_MAX} nodes, found {len(entries)}")
-    members: list[Member] = []
+    members: list[TrustNode] = []
     quorum_sets: dict[NodeId, QuorumSet | None] = {}
     for number, entry in enumerate(entries):
         place = f"{path}: node {number}"
@@ -107,7 +107,7 @@ def _graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
     return TrustGraph(str(path), tuple(members), quorum_sets)
 
 
-def _member(node: NodeId, fields: dict[str, Any]) -> Member:
+def _member(node: NodeId, fields: dict[str, Any]) -> TrustNode:
     more = fields.get("attrs")
     if isinstance(more, dict):
         fields = {**more, **fields}
@@ -123,4 +123,4 @@ def _member(node: NodeId, fields: dict[str, Any]) -> Member:
     if owner:
         kept.setdefault(ORGANISATION, owner)
     name = kept.get("name") or kept.get("alias") or str(node)
-    return Member(node, name, kept)
+    return TrustNode(node, name, kept)

@@ -16,7 +16,7 @@ ORGANISATION = "organisation"
 
 
 @dataclass(frozen=True, slots=True)
-class Member:
+class TrustNode:
     """One node."""
 
     node: NodeId
@@ -33,7 +33,7 @@ class TrustGraph:
 
     source: str
     """Where it was read, for messages."""
-    members: tuple[Member, ...]
+    members: tuple[TrustNode, ...]
     """The nodes, in the order of the file."""
     quorum_sets: Mapping[NodeId, QuorumSet | None]
     """Whom each trusts; None where that is not known."""

@@ -19,7 +19,7 @@ from ..reports.document import render
 from ..reports.page_parts import Page, Section, Verdict
 from ..reports.palette import Role
 from ..reports.trust_player import NODES_MAX, TrustPart
-from .graph import ORGANISATION, Member
+from .graph import ORGANISATION, TrustNode
 from .report import Report
 from .words import sentences
 
@@ -139,7 +139,7 @@ def _kind(report: Report, node: NodeId) -> int:
 
 def _places(report: Report) -> Iterator[tuple[NodeId, tuple[float, float]]]:
     """Three rings; on each, organisation after organisation."""
-    rings: list[list[Member]] = [[], [], []]
+    rings: list[list[TrustNode]] = [[], [], []]
     for each in report.graph.members:
         ring = 0 if each.node in report.core else 1 if each.node in report.satisfiable else 2
         rings[ring].append(each)
@@ -158,7 +158,7 @@ def _edges(report: Report, number: dict[NodeId, int]) -> Iterator[tuple[int, int
                 yield number[each.node], number[other]
 
 
-def _note(member: Member) -> str:
+def _note(member: TrustNode) -> str:
     shown = [str(member.node)] if member.node != member.name else []
     known = (key for key in (ORGANISATION, "country", "isp") if key in member.attributes)
     return "\n".join([*shown, *(f"{key}: {member.attributes[key]}" for key in known)])

@@ -51,7 +51,7 @@ def nested(value: object, place: str) -> QuorumSet:
     return _nested(value, place, 0, _Count())
 
 
-class Nested:
+class NestedSetReader:
     """The same for many nodes: what many of them write is read once."""
 
     def __init__(self) -> None:
@@ -95,7 +95,7 @@ def _nested(value: object, place: str, depth: int, count: _Count) -> QuorumSet:
     )
 
 
-class Named:
+class NamedSetReader:
     """Quorum sets that name each other, as python-fbas writes them."""
 
     def __init__(self, sets: Mapping[str, Any], place: str) -> None:

@@ -2,7 +2,7 @@
 
 from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
-from .graph import Member, TrustGraph
+from .graph import TrustGraph, TrustNode
 
 
 def scenario_trust(scenario: Scenario) -> TrustGraph:
@@ -14,6 +14,6 @@ def scenario_trust(scenario: Scenario) -> TrustGraph:
                 attributes[name][tag] = value
     return TrustGraph(
         scenario.name,
-        tuple(Member(each, each, attributes[each]) for each in scenario.hospitals),
+        tuple(TrustNode(each, each, attributes[each]) for each in scenario.hospitals),
         dict(declared_quorum_sets(scenario.protocol, scenario.hospitals)),
     )

@@ -6,11 +6,11 @@ import json
 import pytest
 import torch
 
-from tclearn.fl.admission import Fate, admit
+from tclearn.fl.admission import UpdateStatus, admit
 from tclearn.fl.attack import Attack, collude
 from tclearn.fl.collusion import (
     STEPS,
-    Scene,
+    AttackerKnowledge,
     a_little,
     admitted_beside,
     inner_product,
@@ -53,7 +53,7 @@ def test_who_has_read_the_rule_goes_as_far_as_it_lets_him() -> None:
     for factor, fate in ((1.0, True), (1.3, False)):
         rows = torch.cat([others, factor * found[None]])
         fates = admit(SPEC, base, rows, ADMISSION, COHORT.global_set)
-        assert (fates[-1] is Fate.ADMITTED) is fate
+        assert (fates[-1] is UpdateStatus.ADMITTED) is fate
 
 
 def test_without_admission_he_goes_as_far_as_the_score_on_g_allows() -> None:
@@ -72,6 +72,8 @@ def test_without_admission_he_goes_as_far_as_the_score_on_g_allows() -> None:
 
 
 def test_colluders_hand_in_what_they_trained_where_nobody_else_does() -> None:
-    scene = Scene(torch.zeros(0, 4), torch.ones(2, 4), lambda rows: torch.ones(len(rows)) > 0)
+    scene = AttackerKnowledge(
+        torch.zeros(0, 4), torch.ones(2, 4), lambda rows: torch.ones(len(rows)) > 0
+    )
     assert torch.equal(collude(Attack("min-max"), scene), torch.ones(4))
     assert float(collude(Attack("within"), scene)[0]) == pytest.approx(float(STEPS[-1]))

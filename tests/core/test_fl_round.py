@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from tclearn.fl.admission import Admission, Fate, admit, are_too_long, harms
+from tclearn.fl.admission import Admission, UpdateStatus, admit, are_too_long, harms
 from tclearn.fl.baselines import baselines
 from tclearn.fl.cohort import Iid, breast_cancer, split
 from tclearn.fl.errors import SpecError
@@ -40,15 +40,20 @@ def test_each_update_has_a_fate_of_its_own() -> None:
     only_ill[:2] = torch.tensor([-0.3, 0.3])  # everybody is ill: no longer than the others
     sent = [*updates[:4], broken, -20 * updates[5], only_ill]
     fates = admit(SPEC, base, torch.stack(sent), ADMISSION, COHORT.global_set)
-    assert fates == (*[Fate.ADMITTED] * 4, Fate.NOT_FINITE, Fate.TOO_LONG, Fate.CLASS_LOSS)
+    assert fates == (
+        *[UpdateStatus.ADMITTED] * 4,
+        UpdateStatus.NOT_FINITE,
+        UpdateStatus.TOO_LONG,
+        UpdateStatus.CLASS_LOSS,
+    )
 
 
 def test_who_lacks_a_class_is_told_from_an_attacker_by_the_mean_over_classes() -> None:
     """One makes the model worse for a class and better for the other, one makes it worse."""
     rises = torch.tensor([[0.4, -0.4], [0.4, 0.2], [0.7, -0.9], [torch.nan, 0.0]])
     found = harms(rises, Admission(times_median=3, class_loss=0.5, loss=0.05))
-    assert found[Fate.LOSS].tolist() == [False, True, False, True]
-    assert found[Fate.CLASS_LOSS].tolist() == [False, False, True, True]
+    assert found[UpdateStatus.LOSS].tolist() == [False, True, False, True]
+    assert found[UpdateStatus.CLASS_LOSS].tolist() == [False, False, True, True]
 
 
 def test_who_has_many_patients_may_go_far_and_who_has_few_in_each_step() -> None:
@@ -64,7 +69,7 @@ def test_what_is_left_out_changes_nothing_in_what_is_combined() -> None:
     combination = Combination(("clip", "nearest-neighbour-mixing", "trimmed-mean"), 1, ADMISSION)
     with_attack = step(SPEC, base, [*updates, -50 * updates[0]], combination, COHORT.global_set)
     without = step(SPEC, base, updates, combination, COHORT.global_set)
-    assert with_attack.fates[-1] is Fate.TOO_LONG
+    assert with_attack.fates[-1] is UpdateStatus.TOO_LONG
     assert with_attack.delta is not None
     assert without.delta is not None
     assert torch.equal(with_attack.delta, without.delta)
@@ -75,7 +80,7 @@ def test_a_round_in_which_nobody_is_admitted_makes_no_step() -> None:
     found = step(
         SPEC, base, [updates[0] * torch.nan], Combination(("mean",), 0, None), COHORT.global_set
     )
-    assert (found.delta, found.fates) == (None, (Fate.NOT_FINITE,))
+    assert (found.delta, found.fates) == (None, (UpdateStatus.NOT_FINITE,))
 
 
 @pytest.mark.parametrize(("times_median", "class_loss"), [(0.5, 0.1), (2, -1), (float("nan"), 1)])

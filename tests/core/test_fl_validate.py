@@ -22,7 +22,7 @@ from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import apply, difference
 from tclearn.fl.validate import (
-    Bar,
+    AcceptanceThreshold,
     Check,
     Reason,
     Score,
@@ -55,8 +55,8 @@ def good_model(spec: ModelSpec) -> Weights:
 GOOD = {spec: good_model(spec) for spec in SPECS}
 
 
-def bar_of(spec: ModelSpec) -> Bar:
-    return Bar(
+def bar_of(spec: ModelSpec) -> AcceptanceThreshold:
+    return AcceptanceThreshold(
         evaluate(spec, GOOD[spec], GLOBAL, "accuracy"),
         evaluate(spec, GOOD[spec], LOCAL, "accuracy"),
     )
@@ -70,7 +70,7 @@ def honest_claim(spec: ModelSpec, weights: Weights) -> tuple[bytes, ModelClaim]:
 def verdict(
     file: bytes,
     claim: ModelClaim,
-    bar: Bar | None = None,
+    bar: AcceptanceThreshold | None = None,
     checks: frozenset[Check] = frozenset({"global", "local"}),
     spec: ModelSpec = LOGISTIC,
 ) -> Validation:
@@ -185,7 +185,9 @@ def test_an_ablated_check_asks_for_less_and_scores_are_reported_all_the_same(
     checks: frozenset[Check], reason: Reason
 ) -> None:
     weights = initial_weights(LOGISTIC, 1)
-    result = verdict(*honest_claim(LOGISTIC, weights), Bar(1_100_000, 1_300_000), checks)
+    result = verdict(
+        *honest_claim(LOGISTIC, weights), AcceptanceThreshold(1_100_000, 1_300_000), checks
+    )
     assert result.reason is reason
     assert result.scores["global"] == evaluate(LOGISTIC, weights, GLOBAL, "accuracy")
     if reason is not Reason.GLOBAL_SCORE:
@@ -194,7 +196,7 @@ def test_an_ablated_check_asks_for_less_and_scores_are_reported_all_the_same(
 
 def test_the_first_failing_check_is_the_verdict() -> None:
     """Each candidate fails its own check and every later one."""
-    hopeless = Bar(2_000_000, 2_000_000)
+    hopeless = AcceptanceThreshold(2_000_000, 2_000_000)
     other = Digest(bytes(32))
     broken = save({"layers.00.bias": torch.full((3,), float("nan"))})
     nan = to_bytes(unflatten(LOGISTIC, torch.full((62,), float("nan"))))
@@ -397,7 +399,7 @@ def travel(spec: ModelSpec, partition: Partition, seed: int) -> tuple[int, int]:
                 spec,
                 file,
                 claim,
-                Bar(best, last[index]),
+                AcceptanceThreshold(best, last[index]),
                 THRESHOLDS,
                 cohort.global_set,
                 share.local,

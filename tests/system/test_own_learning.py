@@ -10,7 +10,7 @@ import torch
 from tclearn.fl.aggregation.registry import Setting, check_chain, combined
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.cohort import Samples
-from tclearn.fl.collusion import Scene
+from tclearn.fl.collusion import AttackerKnowledge
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
 from tclearn.scenarios.coalition.own_learning import attacks_of, check_of, rule_of
 from tclearn.scenarios.scenario.own_code import OwnCodeError
@@ -73,7 +73,7 @@ def test_a_file_attacks_data_updates_and_rounds_and_one_is_meant_by_its_name(
     assert (PATIENTS.features == before).all()
     assert poison_samples(update, PATIENTS, 2, 1) is PATIENTS
     assert poison_delta(update, UPDATES[0], 1).tolist() == [-1, -2]
-    scene = Scene(UPDATES[:2], UPDATES[2:3], lambda each: each)  # type: ignore[arg-type, return-value]
+    scene = AttackerKnowledge(UPDATES[:2], UPDATES[2:3], lambda each: each)  # type: ignore[arg-type, return-value]
     assert collude(together, scene).tolist() == [4.5, 5.5]
     (named,) = attacks_of(f"{file}:doubled")
     assert poison_delta(named, UPDATES[0], 1).tolist() == [2, 4]

@@ -23,7 +23,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.candidate import Candidate, claim_for
 from tclearn.fl.cohort import Samples
 from tclearn.fl.model import from_bytes, to_bytes
-from tclearn.fl.validate import Bar, evaluate
+from tclearn.fl.validate import AcceptanceThreshold, evaluate
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.subject import replica_directories
 from tclearn.ledger.errors import StoreError
@@ -183,7 +183,9 @@ class Operator:
         )
         return Block(block.core, replace(block.seal, verdicts=verdicts))
 
-    def reseal(self, block: Block, bars: Mapping[NodeId, Bar] | None, file: bytes) -> Block:
+    def reseal(
+        self, block: Block, bars: Mapping[NodeId, AcceptanceThreshold] | None, file: bytes
+    ) -> Block:
         """Sign a changed core as those did who signed the old one; judge again, given bars."""
         core, seal = block.core, block.seal
         body = core.body
@@ -211,7 +213,7 @@ class Operator:
         proposal = ProposalSeal(*values, signature)
         return Block(core, Seal(proposal, seal.attestations, tuple(verdicts), votes))
 
-    def bars(self, run: Path, blocks: Sequence[Block]) -> dict[NodeId, Bar]:
+    def bars(self, run: Path, blocks: Sequence[Block]) -> dict[NodeId, AcceptanceThreshold]:
         """The bars after some blocks."""
         judges = self.inputs.judges
         bars = dict.fromkeys(judges, FIRST_BAR)
