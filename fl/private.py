@@ -1,14 +1,16 @@
-"""Differential privacy: an update hardly changes whether one row, or all of a hospital, is in it.
+"""Differentially private training, for patients, records or whole hospitals.
 
-Of *records*, training is noised: each step adds up the gradients of rows that were drawn by chance,
-none longer than a bound, and noise (Abadi and others, "Deep learning with differential privacy",
-2016). Of *hospitals*, the update as a whole is no longer than a bound, and noise is added to it
-(McMahan and others, "Learning differentially private recurrent language models", 2018; here by each
-hospital itself, so that it trusts nobody). What the noise is worth says `fl.accountant`.
+For patients and records it is DP-SGD (Abadi et al., "Deep learning with differential privacy",
+2016): each step samples *units*, clips the gradient of each, and adds noise to their sum. A unit is
+one row, or all rows of a patient. For hospitals the whole update is clipped and noised (McMahan et
+al., "Learning differentially private recurrent language models", 2018), here by the hospital
+itself. `fl.accountant` computes the privacy loss.
 """
 
 import math
+from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import chain
 from typing import Final, Literal
 
 import numpy as np
@@ -16,11 +18,12 @@ import torch
 from torch.nn.functional import cross_entropy
 
 from .cohort import Samples
+from .cohort.dataset import Labels
 from .model import ModelSpec, as_tensors, scores, unflatten
 from .training.spec import TrainingSpec
 from .update import norm_of
 
-Level = Literal["record", "hospital"]
+Level = Literal["patient", "record", "hospital"]
 
 _LONGER: Final = 2.0**-40
 """The chance that noise is longer than `longest` allows; it is drawn again then."""
@@ -28,18 +31,18 @@ _LONGER: Final = 2.0**-40
 
 @dataclass(frozen=True, slots=True)
 class Privacy:
-    """What hides a row, or a hospital."""
+    """The parameters of differentially private training."""
 
     level: Level
-    """Which of the two."""
+    """The unit that is protected."""
     clip: float
-    """The largest norm of a row's gradient, or of an update before it is noised."""
+    """The largest norm of a unit's gradient, or of an update before it is noised."""
     noise: float
-    """The deviation of the noise in each parameter, over `clip`."""
+    """The standard deviation of the noise in each parameter, as a multiple of `clip`."""
     delta: float
-    """The chance that more is given away than epsilon says."""
+    """The delta of (epsilon, delta)-differential privacy."""
     sampling: float = 1.0
-    """The chance of each row to be in a step; 1 for hospitals."""
+    """The probability that a unit is in a step; 1 for hospitals."""
     steps: int = 1
     """How often noise is added in a round."""
 
@@ -57,6 +60,13 @@ def step_count(epochs: int, sampling: float) -> int:
     return math.ceil(epochs / sampling)
 
 
+def patients_of(samples: Samples) -> Labels:
+    """Number the patients of the rows from 0, int64[n]; without identifiers each row is one."""
+    if samples.patients is None:
+        return np.arange(len(samples), dtype=np.int64)
+    return np.unique(samples.patients, return_inverse=True)[1].astype(np.int64)
+
+
 def train_privately(
     spec: ModelSpec,
     base: torch.Tensor,
@@ -72,18 +82,22 @@ def train_privately(
         base: Where it starts, float32[n_params].
         samples: What it learns from.
         training: Epochs and steps; the size of a batch follows from the sampling.
-        privacy: Of records.
-        generator: Draws rows and noise; a hospital in earnest keeps it secret.
+        privacy: At the level of patients or records.
+        generator: Draws units and noise; a real hospital must keep it secret.
 
     Raises:
         DataError: The samples are not made for this model.
     """
     features, labels = as_tensors(spec, samples)
-    expected = privacy.sampling * len(labels)
+    units = patients_of(samples) if privacy.level == "patient" else np.arange(len(samples))
+    unit_count = len(np.unique(units))
+    expected = privacy.sampling * unit_count
     weights, speed = base.clone(), torch.zeros_like(base)
     for _ in range(privacy.steps):
-        drawn = torch.from_numpy(generator.random(len(labels)) < privacy.sampling)
-        total = clipped_sum(spec, weights, features[drawn], labels[drawn], privacy.clip)
+        drawn = (generator.random(unit_count) < privacy.sampling)[units]
+        rows = torch.from_numpy(drawn)
+        patients = units[drawn] if privacy.level == "patient" else None
+        total = clipped_sum(spec, weights, features[rows], labels[rows], privacy.clip, patients)
         noise = torch.from_numpy(generator.standard_normal(len(base), dtype=np.float32))
         step = (total + noise * (privacy.noise * privacy.clip)) / expected
         step += training.prox * (weights - base)
@@ -93,9 +107,14 @@ def train_privately(
 
 
 def clipped_sum(
-    spec: ModelSpec, flat: torch.Tensor, features: torch.Tensor, labels: torch.Tensor, clip: float
+    spec: ModelSpec,
+    flat: torch.Tensor,
+    features: torch.Tensor,
+    labels: torch.Tensor,
+    clip: float,
+    patients: Labels | None = None,
 ) -> torch.Tensor:
-    """Return the sum of the rows' gradients, each scaled down to a norm, float32[n_params].
+    """Return the sum of the units' gradients, each scaled down to a norm, float32[n_params].
 
     The gradient of a row in a linear layer is the product of its error and its input, so that the
     norm of it is known without it (Goodfellow, "Efficient per-example gradient computations",
@@ -107,9 +126,11 @@ def clipped_sum(
         features: float32[n, d].
         labels: int64[n].
         clip: The largest norm.
+        patients: int64[n]; rows with the same number are one unit. By default each row is one.
     """
     if spec.net is not None:
-        return _one_by_one(spec, flat, features, labels, clip)
+        units = np.arange(len(labels)) if patients is None else patients
+        return _one_by_one(spec, flat, features, labels, clip, units)
     values = list(unflatten(spec, flat).values())
     layers = list(zip(values[0::2], values[1::2], strict=True))
     inputs = [features]
@@ -123,8 +144,7 @@ def clipped_sum(
         errors.append(errors[-1] @ weight * (signal > 0))
     errors.reverse()
     squares = [
-        (each.square().sum(1) + 1) * error.square().sum(1)
-        for each, error in zip(inputs, errors, strict=True)
+        _squared_norms(each, error, patients) for each, error in zip(inputs, errors, strict=True)
     ]
     shares = clip / torch.stack(squares).sum(0).sqrt().clamp(min=clip)
     parts = []
@@ -134,14 +154,45 @@ def clipped_sum(
     return torch.cat(parts)
 
 
-def _one_by_one(
-    spec: ModelSpec, flat: torch.Tensor, features: torch.Tensor, labels: torch.Tensor, clip: float
+def _squared_norms(
+    inputs: torch.Tensor, errors: torch.Tensor, patients: Labels | None
 ) -> torch.Tensor:
-    """The same of a module, whose gradients torch finds; without its dropout."""
+    """For each row, the squared norm of its unit's gradient in one linear layer, float32[n]."""
+    if patients is None:
+        return (inputs.square().sum(1) + 1) * errors.square().sum(1)
+    found = torch.zeros(len(inputs))
+    for rows in _rows_by_size(patients):
+        # Double precision: the gradients of a patient's rows may nearly cancel.
+        x, e = inputs[rows].double(), errors[rows].double()
+        if rows.shape[1] ** 2 <= x.shape[2] * e.shape[2]:  # Gram matrices take less memory
+            squares = ((x @ x.mT + 1) * (e @ e.mT)).sum((1, 2)).clamp(min=0)
+        else:
+            squares = (e.mT @ x).square().sum((1, 2)) + e.sum(1).square().sum(1)
+        found[rows] = squares.float()[:, None]
+    return found
+
+
+def _rows_by_size(units: Labels) -> Iterator[torch.Tensor]:
+    """Yield the rows of all units of one size together, int64[units, size]."""
+    order = np.argsort(units, kind="stable")
+    _, starts, sizes = np.unique(units[order], return_index=True, return_counts=True)
+    for size in np.unique(sizes):
+        yield torch.from_numpy(order[starts[sizes == size, None] + np.arange(size)])
+
+
+def _one_by_one(
+    spec: ModelSpec,
+    flat: torch.Tensor,
+    features: torch.Tensor,
+    labels: torch.Tensor,
+    clip: float,
+    units: Labels,
+) -> torch.Tensor:
+    """`clipped_sum` for any torch module, by autograd and without dropout."""
     weights = {name: each.requires_grad_() for name, each in unflatten(spec, flat).items()}
     total = torch.zeros_like(flat)
-    for row in range(len(labels)):
-        loss = cross_entropy(scores(spec, weights, features[row : row + 1]), labels[row : row + 1])
+    for rows in chain.from_iterable(_rows_by_size(units)):
+        loss = cross_entropy(scores(spec, weights, features[rows]), labels[rows], reduction="sum")
         found = torch.autograd.grad(loss, list(weights.values()))
         gradient = torch.cat([each.flatten() for each in found])
         total += gradient * (clip / gradient.norm().clamp(min=clip))

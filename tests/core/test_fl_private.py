@@ -65,6 +65,36 @@ def test_the_gradients_of_a_module_are_clipped_row_by_row_as_well() -> None:
     torch.testing.assert_close(found, clipped_sum(known, flat, *rows, 0.5))
 
 
+@pytest.mark.parametrize("clip", [0.1, 2.0, 1e6])
+@pytest.mark.parametrize("as_module", [False, True])
+def test_the_summed_gradient_of_a_patient_is_clipped(clip, as_module):
+    def make():
+        return nn.Sequential(nn.Linear(6, 5), nn.ReLU(), nn.Linear(5, 3))
+
+    known = ModelSpec("mlp", 6, 3, (5,))
+    spec = spec_of_net(net_of("mlp", make, (6,), 3)) if as_module else known
+    patients = np.random.default_rng(0).permutation(np.repeat([7, 2, 40, 3, 9], [1, 2, 2, 5, 9]))
+    own, flat = samples(len(patients), 6, 3, 1), flatten(initial_weights(spec, 1))
+    features, labels = torch.tensor(own.features), torch.tensor(own.labels)
+    expected = torch.zeros_like(flat)
+    for patient in set(patients):
+        rows = torch.from_numpy(patients == patient)
+        gradient = clipped_sum(known, flat, features[rows], labels[rows], 1e9)
+        expected += gradient * min(1.0, clip / float(gradient.norm()))
+    torch.testing.assert_close(clipped_sum(spec, flat, features, labels, clip, patients), expected)
+    assert not clipped_sum(spec, flat, features[:0], labels[:0], clip, patients[:0]).any()
+
+
+def test_a_step_samples_all_rows_of_a_patient_or_none():
+    rows = Samples(np.eye(40, dtype=np.float32), np.zeros(40, np.int64), np.arange(40) // 4)
+    spec, privacy = ModelSpec("logistic", 40, 2), Privacy("patient", 1.0, 0.0, 0.001, sampling=0.5)
+    training = TrainingSpec(epochs=1, batch_size=1, learning_rate=1.0)
+    trained = train_privately(
+        spec, torch.zeros(82), rows, training, privacy, np.random.default_rng(1)
+    )
+    assert set((trained[2:42] != 0).reshape(10, 4).sum(1).tolist()) == {0, 4}
+
+
 def test_the_accountant_gives_what_theory_gives_for_one_noised_sum() -> None:
     """Balle and Wang, "Improving the Gaussian mechanism for differential privacy", 2018.
 
