@@ -15,9 +15,9 @@ from typing import Final
 from tclearn.fl.model import parameter_count
 from tclearn.scenarios.coalition.founding import found
 from tclearn.scenarios.coalition.outcome import Outcome
-from tclearn.scenarios.coalition.purposes import Purpose
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.runtime.directory import MemoryRun
+from tclearn.scenarios.runtime.payload import Purpose
 from tclearn.scenarios.scenario.load import load
 
 ROUNDS: Final = 10

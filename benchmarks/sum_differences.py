@@ -21,9 +21,8 @@ import torch
 
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.update import apply
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.judge import FIRST_BAR
-from tclearn.scenarios.coalition.lessons import lessons_of
+from tclearn.scenarios.coalition.founding import batch_training_of, found
+from tclearn.scenarios.coalition.learning.judge import FIRST_BAR
 from tclearn.scenarios.scenario.load import load
 
 ROUNDS: Final = (1, 2, 4, 8)
@@ -51,12 +50,12 @@ def main() -> None:
     """Print the table."""
     scenario = load("masked-round", ["hospitals=5", f"rounds={ROUNDS[-1]}"])
     coalition = found(scenario)
-    lessons, model = lessons_of(scenario, coalition), coalition.plan.model
+    batch, model = batch_training_of(scenario, coalition), coalition.plan.model
     base = coalition.first_model.file
 
     def learned(slot: int, *, drawn: bool = False) -> Deltas:
         return {
-            each: lessons.delta(each, slot, base, FIRST_BAR, drawn=drawn)
+            each: batch.delta(each, slot, base, FIRST_BAR, drawn=drawn)
             for each in scenario.instances
         }
 

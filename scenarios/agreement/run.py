@@ -14,13 +14,13 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..adversaries.conduct import awaited_instances
 from ..runtime.clock import Clock
+from ..runtime.context import RunContext
 from ..runtime.findings import NOBODY
 from ..runtime.host import Host
 from ..runtime.network import Network, open_network
 from ..runtime.own_adversary import OwnAdversary
 from ..runtime.plan import Plan, plan_of
 from ..runtime.trace import Hear
-from ..runtime.world import World
 from ..scenario.faults import hospital_of
 from .checker import Checker
 from .fast_path import play, serves
@@ -151,15 +151,17 @@ def _hosts_of(
         checker.decided(instance, slot, value, clock.now_us)
 
     patience_us = trial.waits.rebroadcast_us
-    world = World(clock, network, decided, hear, patience_us, plan.loses_messages)
+    context = RunContext(clock, network, decided, hear, patience_us, plan.loses_messages)
     shared = Shared(trial, plan, clock, checker)
     hosts: list[tuple[Host, Digests]] = []
-    for seat in plan.seats:
-        payload = Digests(seat.instance, shared)
-        own = None if seat.interposer is None else seat.interposer.trusts
-        noted = partial(checker.justified, seat.instance)
-        node = NodeId(hospital_of(seat.instance))
-        host = Host(seat, world, payload, partial(node_of, trial, shared.trust, node, own, noted))
+    for config in plan.configs:
+        payload = Digests(config.instance, shared)
+        own = None if config.interposer is None else config.interposer.trusts
+        noted = partial(checker.justified, config.instance)
+        node = NodeId(hospital_of(config.instance))
+        host = Host(
+            config, context, payload, partial(node_of, trial, shared.trust, node, own, noted)
+        )
         host.join()
         hosts.append((host, payload))
     return network, hosts

@@ -25,7 +25,7 @@ class Shared:
         self.plan = plan
         self.checker = checker
         self.faces = Faces(trial)
-        crashes = any(seat.crashes for seat in plan.seats)
+        crashes = any(config.crashes for config in plan.configs)
         self.helps = plan.repeats(last=True) or crashes or (trial.slots > 1 and bool(trial.faults))
         """Whether certificates are kept for those who may fall behind."""
         self.sets: QuorumSets = counted_sets(trial)

@@ -1,19 +1,25 @@
-"""The discrete-event simulation: hospitals as processes over pure nodes, messages as callbacks."""
+"""Hospitals that train a model and record it on a ledger: the payload of a full run.
+
+`founding` makes a coalition from a scenario, `run` simulates it, and `outcome` is the result.
+`learning_alone` trains without messages or signatures. Each subpackage imports only later ones:
+
+    monitor      invariants and result rows, observed from outside the hospitals
+    hospital     the payload: opens slots, handles messages, validates, appends blocks
+    sums         aggregation of updates in plaintext, masked or encrypted
+    governance   membership changes, rollbacks, opinions, peer review
+    state        `Slot` (one slot), `Incarnation` (until a crash), `Shared` (the whole run)
+    learning     training, norm proofs, privacy noise, validation
+    wire         messages, signatures, ciphertexts, blocks
+"""
 
 __all__ = [
-    "architecture",
-    "candidates",
     "costs",
-    "encrypting",
     "founding",
-    "judge",
-    "judgement",
-    "learner",
+    "hospital",
+    "learning",
     "learning_alone",
     "on_test",
     "outcome",
-    "purposes",
     "run",
-    "update_log",
     "wire",
 ]

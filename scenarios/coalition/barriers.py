@@ -18,18 +18,18 @@ from ..runtime.barrier import Barrier
 from ..runtime.host import Host
 from ..runtime.network import Links
 from ..scenario.streams import stream_seed
-from .checker import Checker
-from .member import Member
-from .outcome import Recorder
-from .rules import Stage
+from .hospital.member import Hospital
+from .monitor.checker import InvariantChecker
+from .monitor.recorder import Recorder
+from .state.shared import RunSegment
 
-Hosts = Sequence[tuple[Host, Member]]
+Hosts = Sequence[tuple[Host, Hospital]]
 
 
-def is_over(stage: Stage, hosts: Hosts, awaited: Set[str]) -> bool:
+def is_over(segment: RunSegment, hosts: Hosts, awaited: Set[str]) -> bool:
     """Whether all who are waited for stand at the barrier, and the ledger goes on."""
     states = [member.replica.state for host, member in hosts if host.instance in awaited]
-    return bool(states) and all(each.height == stage.until and not each.ended for each in states)
+    return bool(states) and all(each.height == segment.until and not each.ended for each in states)
 
 
 def links_after(links: Links, barrier: Barrier | None) -> Links:
@@ -39,7 +39,7 @@ def links_after(links: Links, barrier: Barrier | None) -> Links:
     return replace(links, seed=stream_seed(links.seed, "barrier", barrier.height))
 
 
-def judge_again(hosts: Hosts, checker: Checker, recorder: Recorder) -> None:
+def judge_again(hosts: Hosts, checker: InvariantChecker, recorder: Recorder) -> None:
     """Show the ledgers of a run that goes on to those who watch it, block by block.
 
     What a hospital said and no ledger holds is forgotten: lies that were not recorded, updates that

@@ -5,21 +5,20 @@ from dataclasses import dataclass
 
 from tclearn.ledger.format.block import RecordType
 
-from ..runtime.findings import Ending
+from ..runtime.findings import Ending, Finding, Invariant, Status
 from ..runtime.host import Host
 from ..runtime.network import Traffic
 from ..runtime.payload import Work
 from ..runtime.trace import Trace
 from ..scenario.scenario import Scenario
 from ..scenario.units import format_duration
-from .checker import Finding, Invariant, Status
 from .founding import Coalition
-from .member import Member
+from .hospital.member import Hospital
+from .learning.privacy import given_away
+from .monitor.run_monitor import RunMonitor
+from .monitor.traffic_meter import TrafficMeter
 from .on_test import on_test
 from .outcome import InstanceRow, Outcome, RoundRow, StageRow
-from .privacy import given_away
-from .traffic_meter import TrafficMeter
-from .watch import Watch
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,8 +34,8 @@ class End:
 def conclude(
     scenario: Scenario,
     coalition: Coalition,
-    watch: Watch,
-    hosts: Sequence[tuple[Host, Member]],
+    monitor: RunMonitor,
+    hosts: Sequence[tuple[Host, Hospital]],
     meter: TrafficMeter,
     trace: Trace,
     awaited: Set[str],
@@ -47,14 +46,14 @@ def conclude(
     Args:
         scenario: What was run.
         coalition: Who ran it.
-        watch: What was seen of them.
+        monitor: What was seen of them.
         hosts: All that the ledger knows.
         meter: What they sent.
         trace: What happened.
         awaited: Instances that a run ends with.
         end: How it stopped.
     """
-    recorder = watch.recorder
+    recorder = monitor.recorder
     rounds = tuple(row for _, row in sorted(recorder.rounds.items()))
     reason = _reason(end.ending, scenario, rounds)
     traffic = meter.traffic()
@@ -67,7 +66,7 @@ def conclude(
     return Outcome(
         scenario.name,
         scenario.seed,
-        _findings(watch, end, reason),
+        _findings(monitor, end, reason),
         {invariant: Status(getattr(scenario.expect, invariant.value)) for invariant in Invariant},
         rounds,
         tuple(recorder.verdicts),
@@ -77,7 +76,7 @@ def conclude(
         traffic,
         recorder.accused,
         recorder.suspected,
-        tuple(sorted(watch.checker.quarantined_honest)),
+        tuple(sorted(monitor.checker.quarantined_honest)),
         first_score,
         first_score if last is None or last.global_score is None else last.global_score,
         first_loss,
@@ -95,12 +94,12 @@ def conclude(
     )
 
 
-def _findings(watch: Watch, end: End, reason: str) -> Mapping[Invariant, Finding]:
+def _findings(monitor: RunMonitor, end: End, reason: str) -> Mapping[Invariant, Finding]:
     """The verdicts on all invariants; on secrecy where something was hidden."""
     why = f"{reason};" if reason else "when the run stopped,"
     running = end.ending is not Ending.FINISHED
-    findings = watch.checker.findings(still_running=running, why=why)
-    return findings if watch.secrecy is None else {**findings, **watch.secrecy.findings()}
+    findings = monitor.checker.findings(still_running=running, why=why)
+    return findings if monitor.secrecy is None else {**findings, **monitor.secrecy.findings()}
 
 
 def _reason(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> str:
@@ -116,7 +115,7 @@ def _reason(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> s
             return ""
 
 
-def _row(host: Host, member: Member, traffic: Mapping[tuple[str, str], Traffic]) -> InstanceRow:
+def _row(host: Host, member: Hospital, traffic: Mapping[tuple[str, str], Traffic]) -> InstanceRow:
     state = member.replica.state
     sent = (each for (sender, _), each in traffic.items() if sender == host.instance)
     return InstanceRow(

@@ -30,19 +30,19 @@ from ..runtime.findings import Ending, Invariant, Status
 from ..scenario.faults import Poison
 from ..scenario.lies import Bias, Collude
 from ..scenario.scenario import Scenario
-from .candidates import model_candidate
-from .checker import Checker
-from .evidence_pool import EvidencePool
-from .founding import Coalition
-from .judgement import REFUSALS_MAX, judge_end
-from .learner import Learner
-from .lessons import lessons_of
+from .founding import Coalition, batch_training_of
+from .hospital.judgement import REFUSALS_MAX, judge_end
+from .learning.candidates import model_candidate
+from .learning.learner import Learner
+from .learning.privacy import given_away
+from .monitor.checker import InvariantChecker
+from .monitor.recorder import Recorder
 from .on_test import on_test
-from .outcome import Outcome, Recorder
-from .privacy import given_away
-from .proposing import end_of
-from .sealing import absent_core, accepted_core, rejected_core
-from .wire import Draft
+from .outcome import Outcome
+from .state.evidence_pool import EvidencePool
+from .state.proposing import end_of
+from .wire.messages import Draft
+from .wire.sealing import absent_core, accepted_core, rejected_core
 
 UNSIGNED: Final = b""
 """What stands in the place of every signature."""
@@ -81,12 +81,12 @@ class _Run:
         genesis = coalition.genesis
         self.state: ChainState = chain.start(genesis, core_hash(genesis.core))
         self.model = coalition.first_model.file
-        lessons = lessons_of(scenario, coalition)
+        batch = batch_training_of(scenario, coalition)
         self._learners: dict[NodeId, Learner] = {}
         self._liars: dict[NodeId, Interposer] = {}
         for node, share in zip(scenario.hospitals, coalition.cohort.shares, strict=True):
             poisonings = coalition.poisonings.get(node, ())
-            learner = Learner(node, node, share, coalition.plan, poisonings, lessons)
+            learner = Learner(node, node, share, coalition.plan, poisonings, batch)
             self._learners[node] = learner
             liar = interposer_of(scenario.faults, node, scenario.instances, scenario.seed)
             if liar is not None:
@@ -96,7 +96,7 @@ class _Run:
         }
         honest = frozenset(map(str, self._learners.keys() - self._liars.keys()))
         self._first = min(honest, default="")
-        self.checker = Checker(genesis, honest, honest, coalition.poisonings)
+        self.checker = InvariantChecker(genesis, honest, honest, coalition.poisonings)
         self.recorder = Recorder(
             lambda body: coalition.plan.global_loss(self._proposed), len(coalition.nodes)
         )
@@ -111,10 +111,10 @@ class _Run:
         """What the leader of the slot proposes, if anything, and what each hospital says of it."""
         state, leader = self.state, self.state.leader
         slot = state.height + 1
-        matter = self._pools[leader].next_matter(state)
-        if matter is not None:
-            body, name = matter[0], candidate_digest(matter[0])
-            draft = Draft(accepted_core(state, body, state.time_us + 1, leader), *matter, ())
+        motion = self._pools[leader].next_motion(state)
+        if motion is not None:
+            body, name = motion[0], candidate_digest(motion[0])
+            draft = Draft(accepted_core(state, body, state.time_us + 1, leader), *motion, ())
             return body, {
                 node: pool.judge(slot, name, draft, state) for node, pool in self._pools.items()
             }

@@ -7,6 +7,8 @@ from functools import partial
 from typing import Protocol
 
 from tclearn.consensus.messages import Input, Node, Output
+from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.pair import PublicKey
 from tclearn.ledger.errors import BlobError
@@ -21,38 +23,40 @@ from ..adversaries import expanded
 from ..errors import MisfitError
 from ..runtime.barrier import Barrier
 from ..runtime.clock import Clock, Scheduler
+from ..runtime.context import RunContext
 from ..runtime.directory import RunStore
 from ..runtime.findings import Ending
 from ..runtime.host import Host
+from ..runtime.instances import InstanceConfig
 from ..runtime.network import open_network
 from ..runtime.nodes import judging_node
 from ..runtime.own_adversary import OwnAdversary
 from ..runtime.plan import Plan, plan_of
-from ..runtime.seats import Seat
 from ..runtime.trace import Hear, Trace, Word
-from ..runtime.world import World
 from ..scenario.faults import hospital_of
 from ..scenario.notices import Join, Replace
 from ..scenario.scenario import Scenario
 from .barriers import is_over, judge_again, links_after
-from .checker import Checker
 from .conclusion import End, conclude
-from .cosigning import Cosigner
-from .ending import Repetition
-from .faults import in_slots
-from .founding import Coalition, files_key
-from .incarnation import Incarnation
-from .learner import Learner, TrainingPlan
-from .lessons import Lessons, lessons_of
-from .member import Member
-from .outcome import Outcome, Recorder
-from .replica import Replica
-from .rules import Common, Rules, Stage
-from .secrecy import secrecy_of
-from .signer import Signer, Verifier
-from .traffic_meter import TrafficMeter
-from .trusting import trust_of
-from .watch import Progress, Watch
+from .founding import Coalition, batch_training_of, files_key
+from .hospital.member import Hospital
+from .learning.batch_training import BatchTraining
+from .learning.learner import Learner
+from .learning.plan import TrainingPlan
+from .learning.poisoning import in_slots
+from .monitor.checker import InvariantChecker
+from .monitor.recorder import Recorder
+from .monitor.run_monitor import Progress, RunMonitor
+from .monitor.secrecy import secrecy_of
+from .monitor.stall import StallDetector
+from .monitor.traffic_meter import TrafficMeter
+from .outcome import Outcome
+from .state.cosigner import Cosigner
+from .state.incarnation import Incarnation
+from .state.replica import Replica
+from .state.shared import Rules, RunSegment, Shared
+from .wire.signer import Signer
+from .wire.verifier import Verifier
 
 Stopped = Callable[[], int | None]
 """Asked before every event: the signal that asks the run to stop, if one came."""
@@ -111,7 +115,7 @@ def simulate(
     if plan.adversary is not None and scenario.ledger.barrier_every is not None:
         path = ("ledger", "barrier_every")
         raise MisfitError(path, "no run goes on with what an adversary remembered; remove it")
-    checker = Checker(coalition.genesis, plan.honest, plan.awaited, coalition.poisonings)
+    checker = InvariantChecker(coalition.genesis, plan.honest, plan.awaited, coalition.poisonings)
     loss_of = partial(_loss_on_g, coalition.plan, directory.models)
     recorder = Recorder(loss_of, len(scenario.founders))
     network = open_network(clock, links_after(plan.links, barrier))
@@ -124,44 +128,44 @@ def simulate(
             secrecy.heard(message, clock.now_us)
 
     meter = TrafficMeter(network, overhear, sealed=scenario.seals_messages)
-    repetition = Repetition(clock, plan, meter.worst_loss)
+    stall = StallDetector(clock, plan, meter.worst_loss)
     awaited = plan.awaited or frozenset(scenario.instances)
-    stage = Stage.after(barrier, scenario.ledger.barrier_every if plan.awaited else None)
-    watch = Watch(
-        clock, repetition, checker, recorder, set(awaited), progress, directory, stage, secrecy
+    segment = RunSegment.after(barrier, scenario.ledger.barrier_every if plan.awaited else None)
+    monitor = RunMonitor(
+        clock, stall, checker, recorder, set(awaited), progress, directory, segment, secrecy
     )
     hear = None if follower is None else follower.traced
     kept_bytes = None if barrier is None else barrier.trace_bytes
     with Trace(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
         patience_us, loses = scenario.protocol.catch_up_us, plan.loses_messages
-        world = World(clock, meter, watch.externalized, trace.add, patience_us, loses)
-        common = _common(scenario, coalition, clock, watch, trace.add, stage, plan)
-        lessons = lessons_of(scenario, coalition)
-        opening = partial(_open_incarnation, scenario, coalition, directory, lessons)
+        context = RunContext(clock, meter, monitor.externalized, trace.add, patience_us, loses)
+        shared = _shared(scenario, coalition, clock, monitor, trace.add, segment, plan)
+        batch = batch_training_of(scenario, coalition)
+        opening = partial(_open_incarnation, scenario, coalition, directory, batch)
         hosts = [
-            _host(seat, scenario, coalition, opening, world, common, follower, ledgers)
-            for seat in plan.seats
+            _host(config, scenario, coalition, opening, context, shared, follower, ledgers)
+            for config in plan.configs
         ]
-        _let_adversary_in(plan, scenario, coalition, clock, watch, hosts)
+        _let_adversary_in(plan, scenario, coalition, clock, monitor, hosts)
         if barrier is not None:
             judge_again(hosts, checker, recorder)
         for host, _ in hosts:
             host.join() if barrier is None else host.begin_again()
-        end = _run(clock, watch, scenario, stopped)
-        while end.ending is Ending.FINISHED and is_over(stage, hosts, awaited):
-            barrier = _halted(hosts, clock, trace, stage)
+        end = _run(clock, monitor, scenario, stopped)
+        while end.ending is Ending.FINISHED and is_over(segment, hosts, awaited):
+            barrier = _halted(hosts, clock, trace, segment)
             directory.keep_barrier(barrier)
             meter.go_over(open_network(clock, links_after(plan.links, barrier)))
-            stage.advance()
-            watch.begin_again(awaited)
+            segment.advance()
+            monitor.begin_again(awaited)
             for host, _ in hosts:
                 host.begin_again()
-            end = _run(clock, watch, scenario, stopped)
+            end = _run(clock, monitor, scenario, stopped)
     waits = plan.loses_messages or any(host.waits for host, _ in hosts)
     if end.ending is Ending.STALLED and not waits:
         end = End(Ending.FINISHED)  # what hospitals repeat because of liars has all been heard
     known = list(_known(hosts, directory))
-    return conclude(scenario, coalition, watch, known, meter, trace, awaited, end)
+    return conclude(scenario, coalition, monitor, known, meter, trace, awaited, end)
 
 
 def _let_adversary_in(
@@ -169,8 +173,8 @@ def _let_adversary_in(
     scenario: Scenario,
     coalition: Coalition,
     clock: Clock,
-    watch: Watch,
-    hosts: Iterable[tuple[Host, Member]],
+    monitor: RunMonitor,
+    hosts: Iterable[tuple[Host, Hospital]],
 ) -> None:
     """Have the user's adversary, if there is one, begin before everybody else.
 
@@ -181,7 +185,7 @@ def _let_adversary_in(
 
     def changed(hospital: NodeId, _: int, held: bool) -> None:
         if held:
-            watch.corrupted(hospital)
+            monitor.corrupted(hospital)
 
     adversary = OwnAdversary(*plan.adversary, coalition.trust, scenario.seed, clock, changed)
     for host, _ in hosts:
@@ -190,18 +194,18 @@ def _let_adversary_in(
 
 
 def _halted(
-    hosts: Iterable[tuple[Host, Member]], clock: Clock, trace: Trace, stage: Stage
+    hosts: Iterable[tuple[Host, Hospital]], clock: Clock, trace: Trace, segment: RunSegment
 ) -> Barrier:
     """Stop all hosts and forget what is under way: only the disks know where the run goes on."""
     for host, _ in hosts:
         host.halt()
     clock.forget()
-    return Barrier(stage.until or 0, clock.now_us, trace.mark())
+    return Barrier(segment.until or 0, clock.now_us, trace.mark())
 
 
 def _known(
-    hosts: Iterable[tuple[Host, Member]], directory: RunStore
-) -> Iterator[tuple[Host, Member]]:
+    hosts: Iterable[tuple[Host, Hospital]], directory: RunStore
+) -> Iterator[tuple[Host, Hospital]]:
     """Yield all but those that wanted to join and were not heard before the end."""
     for host, member in hosts:
         state = member.replica.state
@@ -211,15 +215,15 @@ def _known(
             yield host, member
 
 
-def _common(
+def _shared(
     scenario: Scenario,
     coalition: Coalition,
     clock: Clock,
-    watch: Watch,
+    monitor: RunMonitor,
     hear: Hear,
-    stage: Stage,
+    segment: RunSegment,
     plan: Plan,
-) -> Common:
+) -> Shared:
     """What all hospitals share."""
     rules = Rules(
         notices=scenario.notices,
@@ -236,7 +240,7 @@ def _common(
         genesis=coalition.genesis,
     )
     verifier = Verifier(coalition.chain_id)
-    return Common(rules, verifier, watch, lambda: clock.now_us, hear, stage, plan)
+    return Shared(rules, verifier, monitor, lambda: clock.now_us, hear, segment, plan)
 
 
 def _told_keys(scenario: Scenario, coalition: Coalition) -> Mapping[NodeId, tuple[PublicKey, ...]]:
@@ -251,26 +255,28 @@ def _told_keys(scenario: Scenario, coalition: Coalition) -> Mapping[NodeId, tupl
 
 
 def _host(
-    seat: Seat,
+    config: InstanceConfig,
     scenario: Scenario,
     coalition: Coalition,
     opening: Callable[[str], Incarnation],
-    world: World,
-    common: Common,
+    context: RunContext,
+    shared: Shared,
     follower: Follower | None,
     ledgers: ExitStack,
-) -> tuple[Host, Member]:
+) -> tuple[Host, Hospital]:
     """Make one instance of the run, with files that ``ledgers`` closes."""
-    member = Member(seat, common, partial(opening, seat.instance))
+    member = Hospital(config, shared, partial(opening, config.instance))
     ledgers.callback(member.close)
-    own = None if seat.interposer is None else seat.interposer.trusts
+    own = None if config.interposer is None else config.interposer.trusts
 
     def make_node() -> Node:
         trust = trust_of(member, own, coalition)
         node = judging_node(scenario.protocol, member.node, trust)
-        return node if follower is None else _Followed(node, seat.instance, world.clock, follower)
+        return (
+            node if follower is None else _Followed(node, config.instance, context.clock, follower)
+        )
 
-    host = Host(seat, world, member, make_node)
+    host = Host(config, context, member, make_node)
     return host, member
 
 
@@ -293,7 +299,7 @@ def _open_incarnation(
     scenario: Scenario,
     coalition: Coalition,
     directory: RunStore,
-    lessons: Lessons,
+    batch: BatchTraining,
     instance: str,
 ) -> Incarnation:
     """Open the files of an instance; what they hold already is where it goes on."""
@@ -301,7 +307,7 @@ def _open_incarnation(
     store = directory.store(instance)
     share = coalition.cohort.shares[scenario.hospitals.index(node)]
     poisonings = coalition.poisonings.get(node, ())
-    learner = Learner(instance, node, share, coalition.plan, poisonings, lessons)
+    learner = Learner(instance, node, share, coalition.plan, poisonings, batch)
     with ExitStack() as opened:
         replica = Replica(store, directory.models, coalition.genesis, coalition.first_model.file)
         opened.callback(replica.close)
@@ -322,7 +328,7 @@ def _open_incarnation(
         kept = _kept_keys(node, coalition, store)
         opened.pop_all()
     mine = Incarnation(signer, learner, replica, cosigner, kept, sum_keys, opened_sums)
-    mine.heed()
+    mine.apply_consent()
     if replica.state.epoch is not None:
         mine.follow(replica.state.epoch.said)
     return mine
@@ -336,7 +342,7 @@ def _kept_keys(node: NodeId, coalition: Coalition, store: LedgerStore) -> KeptKe
     return KeptKeys(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
 
 
-def _run(clock: Clock, watch: Watch, scenario: Scenario, stopped: Stopped) -> End:
+def _run(clock: Clock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped) -> End:
     """Let events happen until nothing new is left, or time is up, or a signal comes.
 
     Once the correct hospitals are done, the others get as long as a slot waits for its candidate:
@@ -350,10 +356,10 @@ def _run(clock: Clock, watch: Watch, scenario: Scenario, stopped: Stopped) -> En
     def interrupted() -> bool:
         nonlocal limit_us, signal, done, stalled
         signal = stopped()
-        if not watch.waiting and not done:
+        if not monitor.waiting and not done:
             done = True
             limit_us = min(limit_us, clock.now_us + scenario.protocol.proposal_timeout_us)
-        stalled = not done and watch.repetition.is_all()
+        stalled = not done and monitor.stall.is_all()
         return signal is not None or stalled or clock.peek() > limit_us
 
     clock.play(interrupted)
@@ -370,3 +376,20 @@ def _loss_on_g(plan: TrainingPlan, blobs: Blobs, candidate: ModelCandidate) -> f
         return plan.global_loss(blobs.get(candidate.model.file))
     except BlobError:
         return None  # a gap in a table; what a hospital cannot read is its replica's to report
+
+
+def trust_of(member: Hospital, own: QuorumSet | None, coalition: Coalition) -> Trust:
+    """Whom the members trust that decide the next slot, as one instance takes it.
+
+    Args:
+        member: The instance.
+        own: What it trusts itself, if it lies about that.
+        coalition: Knows it of the founders.
+    """
+    members, node = member.replica.state.members, member.node
+    if own is None and node in members.nodes and members.since == 1:
+        return coalition.trust
+    # The node of who is no member is never asked; it has to exist.
+    others = next(iter(members.quorum_sets.values()))
+    trusted = own or members.quorum_sets.get(node, others)
+    return Trust({**members.quorum_sets, node: trusted})

@@ -16,14 +16,14 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from ..runtime.clock import Target
+from ..runtime.context import RunContext
 from ..runtime.host import Host
+from ..runtime.instances import InstanceConfig
 from ..runtime.network import Traffic
 from ..runtime.nodes import unjudged
 from ..runtime.payload import NO_COST, Cost, Effects, Finished, Light, Message, Opening, SyncRequest
-from ..runtime.seats import Seat
 from ..runtime.timers import Due
 from ..runtime.trace import Word
-from ..runtime.world import World
 
 _RINGS_MAX = 1000
 """Timers that may run out at one time at one instance: more would be a fault of the protocol."""
@@ -221,8 +221,8 @@ class Instance:
         self._node = node
         self._told = Told(hospital, opening)
         self._clock, self._kept = StoppedClock(), KeptMessages()
-        world = World(self._clock, self._kept, self._told.decide, None, 0)
-        self._host = Host(Seat(hospital, ()), world, self._told, lambda: unjudged(node))
+        context = RunContext(self._clock, self._kept, self._told.decide, None, 0)
+        self._host = Host(InstanceConfig(hospital, ()), context, self._told, lambda: unjudged(node))
         self._guarded(self._host.start)
 
     def set_back(self, stand: Stand) -> None:

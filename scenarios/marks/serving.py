@@ -7,7 +7,7 @@ from tclearn.fl.model import ModelSpec, from_bytes, spec_of
 from tclearn.fl.onnx import to_onnx
 from tclearn.fl.training.numerics import pin
 
-from ..coalition.architecture import architecture
+from ..coalition.learning.architecture import architecture
 from ..runs.recorded import with_data
 from ..scenario.data import divided
 from ..scenario.models import CnnModel, ModuleModel

@@ -33,7 +33,7 @@ from tclearn.ledger.format.collection import decode_pledge
 from tclearn.ledger.format.norm import decode_proof_file, params_of
 from tclearn.ledger.hiding.collecting import packet_of
 
-from ..coalition.encrypting import packing_of
+from ..coalition.wire.joint_key import packing_of
 from .epoch_keys import HeldEpoch, held_epochs
 from .overheard import Name, Overheard, Payload, parts_of
 from .wiretap import Content

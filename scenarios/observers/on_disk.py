@@ -11,7 +11,7 @@ from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.storage.blobs import BlobStore
 
-from ..coalition.wire import Draft
+from ..coalition.wire.messages import Draft
 from ..runs.walk import Step, walk
 from ..runtime.directory import RunDirectory
 from .wiretap import Content, on_the_wire

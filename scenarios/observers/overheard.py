@@ -22,8 +22,8 @@ from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.norm import NormRule, params_of
 from tclearn.ledger.hiding.key_exchange import KeyCard
 
-from ..coalition.encrypting import packing_of
 from ..coalition.founding import Coalition
+from ..coalition.wire.joint_key import packing_of
 from .epoch_keys import read_card
 from .on_disk import draft_of
 from .wiretap import KIND, Content, on_the_wire

@@ -33,7 +33,7 @@ from tclearn.ledger.standing import REFUSED
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 
-from ..coalition.judgement import COMBINED_REASON, END_REASON, SUM_REASON
+from ..coalition.hospital.judgement import COMBINED_REASON, END_REASON, SUM_REASON
 from ..runs.inputs import Inputs
 from ..runs.walk import Broken, Step, walk
 from .report import Progress, Tally

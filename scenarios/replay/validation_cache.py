@@ -12,9 +12,9 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 
-from ..coalition.candidates import claim_of
-from ..coalition.judge import FIRST_BAR, Judge
-from ..coalition.learner import TrainingPlan
+from ..coalition.learning.candidates import claim_of
+from ..coalition.learning.judge import FIRST_BAR, Judge
+from ..coalition.learning.plan import TrainingPlan
 
 Bars = Mapping[NodeId, AcceptanceThreshold]
 """What a candidate is measured against, by hospital."""

@@ -18,7 +18,7 @@ from tclearn.ledger.format.genesis import Genesis, run_digest
 from tclearn.ledger.format.model import ModelFile
 
 from ..coalition.founding import Coalition, found
-from ..coalition.judge import Judge
+from ..coalition.learning.judge import Judge
 from ..errors import ScenarioError
 from ..runtime.directory import SCENARIO_FILE
 from ..scenario.load import scenario_digest

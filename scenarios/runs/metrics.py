@@ -9,8 +9,8 @@ from typing import Any
 
 from tclearn.ledger.errors import StoreError
 
+from ..coalition.learning.update_log import UpdateRow
 from ..coalition.outcome import Outcome
-from ..coalition.update_log import UpdateRow
 from ..runtime.payload import Work
 from .tables import COLUMNS, Kind
 

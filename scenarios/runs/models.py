@@ -82,7 +82,7 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
     from tclearn.fl.model import as_module, from_bytes, spec_of
     from tclearn.fl.prepared import Prepared
 
-    from ..coalition.architecture import architecture
+    from ..coalition.learning.architecture import architecture
 
     there = with_data(scenario, run, None)
     if there is None:

@@ -8,11 +8,11 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..adversaries import Interposer
 from ..scenario.faults import hospital_of
+from .context import RunContext
 from .own_adversary import OwnAdversary
 from .payload import NO_COST, Message, Payload
 from .processor import Processor
 from .trace import Word
-from .world import World
 
 Supporting = Sequence[tuple[NodeId, Statement]]
 """Statements of others that the receivers are to take in first."""
@@ -22,12 +22,12 @@ class Broadcaster:
     """The sending side of one host."""
 
     __slots__ = (
+        "_context",
         "_instance",
         "_interposer",
         "_payload",
         "_processor",
         "_supporting",
-        "_world",
         "holder",
         "peers",
     )
@@ -36,7 +36,7 @@ class Broadcaster:
         self,
         instance: str,
         peers: tuple[str, ...],
-        world: World,
+        context: RunContext,
         payload: Payload,
         processor: Processor,
         interposer: Interposer | None,
@@ -44,7 +44,7 @@ class Broadcaster:
         self.peers = peers
         """Every instance of another hospital."""
         self._instance = instance
-        self._world = world
+        self._context = context
         self._payload = payload
         self._processor = processor
         self._interposer = interposer
@@ -83,7 +83,7 @@ class Broadcaster:
         message = self._payload.wrap(statement, supporting, again=again)
         if message is None:
             return
-        if self._world.hear is not None:
+        if self._context.hear is not None:
             self._note(statement, message)
         cost = NO_COST if again else self._payload.signing
         if cost:
@@ -106,7 +106,7 @@ class Broadcaster:
             receivers = tuple(each for each in receivers if each not in outsiders)
             if not receivers:
                 return
-        network = self._world.network
+        network = self._context.network
         network.broadcast(self._instance, receivers, message, message.size_bytes, message.slot)
 
     def _lie(
@@ -132,7 +132,7 @@ class Broadcaster:
                 last, told = said, made[said]
             if told is not None:
                 sent.append((peer, told))
-        if self._world.hear is not None:
+        if self._context.hear is not None:
             self._note(statement, message)
         cost = NO_COST if again else self._payload.signing
         self._processor.after(cost, lambda: self._send_each(sent))
@@ -144,11 +144,11 @@ class Broadcaster:
             self.post(peers, messages[0])
 
     def _note(self, statement: Statement, message: Message) -> None:
-        if self._world.hear is not None:
+        if self._context.hear is not None:
             words: dict[str, Word] = {
                 "kind": kind_of(statement),
                 "by": hospital_of(self._instance),
                 "slot": statement.slot,
                 "bytes": message.size_bytes,
             }
-            self._world.hear(self._world.clock.now_us, "send", self._instance, words)
+            self._context.hear(self._context.clock.now_us, "send", self._instance, words)

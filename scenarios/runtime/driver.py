@@ -24,14 +24,14 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from .broadcaster import Broadcaster
+from .context import RunContext
+from .instances import InstanceConfig
 from .own_adversary import OwnAdversary
 from .payload import Effects, Opening, Payload
 from .processor import Processor
-from .seats import Seat
 from .synchroniser import REPEAT
 from .timers import Timers
 from .trace import Word, short, words_of
-from .world import World
 
 
 class NodeDriver:
@@ -39,6 +39,8 @@ class NodeDriver:
 
     __slots__ = (
         "_broadcaster",
+        "_config",
+        "_context",
         "_holder",
         "_leader",
         "_make_node",
@@ -46,9 +48,7 @@ class NodeDriver:
         "_payload",
         "_processor",
         "_resume",
-        "_seat",
         "_timers",
-        "_world",
         "decided",
         "fresh",
         "open",
@@ -58,8 +58,8 @@ class NodeDriver:
 
     def __init__(
         self,
-        seat: Seat,
-        world: World,
+        config: InstanceConfig,
+        context: RunContext,
         payload: Payload,
         make_node: Callable[[], Node],
         timers: Timers,
@@ -70,8 +70,8 @@ class NodeDriver:
         """Make a node that knows nothing.
 
         Args:
-            seat: Who it is.
-            world: What all hosts share.
+            config: Who it is.
+            context: What all hosts share.
             payload: What is agreed about.
             make_node: Makes a node.
             timers: Wake it.
@@ -79,15 +79,15 @@ class NodeDriver:
             broadcaster: Sends what it says.
             resume: Does what follows from a validation, and goes on.
         """
-        self._leader = NodeId(seat.instance)
+        self._leader = NodeId(config.instance)
         self.slot = 0
         """The slot that is open, or was."""
         self.open = False
         """Whether it still has to be decided."""
         self.decided: Digest | None = None
         """What the node decided in it, until that is recorded."""
-        self._seat = seat
-        self._world = world
+        self._config = config
+        self._context = context
         self._payload = payload
         self._make_node = make_node
         self._timers = timers
@@ -113,7 +113,7 @@ class NodeDriver:
         if by is None:
             self.step = step
             return
-        instance = self._seat.instance
+        instance = self._config.instance
 
         def heard(event: Input) -> tuple[Output, ...]:
             by.heard(instance, event)
@@ -132,7 +132,7 @@ class NodeDriver:
             self.feed(Recall(said))
         if self.fresh:
             self.fresh = False
-            for claimed in self._seat.told:
+            for claimed in self._config.claimed:
                 self.feed(Learn(claimed))
 
     def feed(self, event: Input) -> None:
@@ -147,7 +147,7 @@ class NodeDriver:
             match output:
                 case Record(statement=statement):
                     self._payload.record(statement)
-                    if self._world.hear is not None:
+                    if self._context.hear is not None:
                         kind, slot = kind_of(statement), statement.slot
                         self.note(kind, slot=slot, **words_of(statement))
                 case Broadcast(statement=statement, supporting=supporting):
@@ -168,11 +168,11 @@ class NodeDriver:
 
     def note(self, event: str, **words: Word) -> None:
         """Write a line of the trace, if anybody reads it."""
-        if self._world.hear is not None:
-            self._world.hear(self._world.clock.now_us, event, self._seat.instance, words)
+        if self._context.hear is not None:
+            self._context.hear(self._context.clock.now_us, event, self._config.instance, words)
 
     def _decide(self, value: Digest) -> None:
-        self._world.externalized(self._seat.instance, self.slot, value)
+        self._context.externalized(self._config.instance, self.slot, value)
         if self.open and self.decided is None:
             self.decided = value
             self._timers.cancel(REPEAT)
@@ -183,8 +183,8 @@ class NodeDriver:
         if found is None:
             return
         cost, answer = found
-        if self._seat.interposer is not None:
-            answer = self._seat.interposer.judge(answer, self._leader)
+        if self._config.interposer is not None:
+            answer = self._config.interposer.judge(answer, self._leader)
         self._processor.after(cost, lambda: self._validated(answer))
 
     def _validated(self, answer: Validated) -> None:

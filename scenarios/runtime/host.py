@@ -14,8 +14,9 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..scenario.faults import hospital_of
 from .broadcaster import Broadcaster
+from .context import RunContext
 from .driver import NodeDriver
-from .inbox import WAITING_MAX, Inbox
+from .instances import InstanceConfig
 from .own_adversary import OwnAdversary
 from .payload import (
     Answered,
@@ -30,53 +31,55 @@ from .payload import (
     Post,
     Refused,
     SyncRequest,
-    Wake,
+    Wait,
 )
 from .processor import Processor
-from .seats import Seat
-from .synchroniser import BEHIND, REPEAT, Synchroniser
+from .synchroniser import BEHIND, REPEAT, WAITING_MAX, Inbox, Synchroniser
 from .timers import Due, Timers
-from .world import World
 
 
 class Host:
     """One instance: a hospital, or the twin that runs under its key."""
 
     def __init__(
-        self, seat: Seat, world: World, payload: Payload, make_node: Callable[[], Node]
+        self,
+        config: InstanceConfig,
+        context: RunContext,
+        payload: Payload,
+        make_node: Callable[[], Node],
     ) -> None:
         """Connect to the network; `join` has it start.
 
         Args:
-            seat: Who it is.
-            world: What all hosts share.
+            config: Who it is.
+            context: What all hosts share.
             payload: What is agreed about.
             make_node: Makes a node that knows nothing.
         """
-        self.instance = seat.instance
+        self.instance = config.instance
         """Its name in the run."""
-        self.node = NodeId(hospital_of(seat.instance))
+        self.node = NodeId(hospital_of(config.instance))
         """The hospital whose key it has."""
         self.payload = payload
         """What it agrees about."""
         self.event_count = 0
         """Messages and timers that it handled."""
-        self.timers = Timers(world.clock, self._expire)
+        self.timers = Timers(context.clock, self._expire)
         """What is to wake it."""
-        self.processor = Processor(world.clock)
+        self.processor = Processor(context.clock)
         """Its computing time."""
         self._handle = payload.handle
-        self._seat = seat
-        self._world = world
+        self._config = config
+        self._context = context
         self._inbox = Inbox()
         self._broadcaster = Broadcaster(
-            seat.instance, seat.peers, world, payload, self.processor, seat.interposer
+            config.instance, config.peers, context, payload, self.processor, config.interposer
         )
         parts = (self.timers, self.processor, self._broadcaster)
-        self._driver = NodeDriver(seat, world, payload, make_node, *parts, self._resume)
-        self._sync = Synchroniser(self.node, payload, self._inbox, *parts, world)
+        self._driver = NodeDriver(config, context, payload, make_node, *parts, self._resume)
+        self._sync = Synchroniser(self.node, payload, self._inbox, *parts, context)
         receive = self.receive if payload.verifies else self._hear
-        world.network.connect(seat.instance, receive if world.hear is None else self._traced)
+        context.network.connect(config.instance, receive if context.hear is None else self._traced)
 
     # From outside
 
@@ -87,22 +90,22 @@ class Host:
 
     def join(self) -> None:
         """Let the host `start` at this time, and stop and run again when it is to."""
-        self._world.clock.call(0, _act, self.start)
+        self._context.clock.call(0, _act, self.start)
         self._schedule()
 
     def begin_again(self) -> None:
         """After a barrier: run from what is on the disk alone, unless it is to be down."""
         self._sync.forget()
         self._schedule()
-        if self._seat.is_down(self._world.clock.now_us):
+        if self._config.is_down(self._context.clock.now_us):
             self.halt()
         else:
-            self._world.clock.call(0, _act, self.recover)
+            self._context.clock.call(0, _act, self.recover)
 
     def _schedule(self) -> None:
         """Have it stop and run again when it is to, as far as that is still to come."""
-        clock = self._world.clock
-        for time_us, runs in self._seat.turns(clock.now_us):
+        clock = self._context.clock
+        for time_us, runs in self._config.turns(clock.now_us):
             clock.call(time_us - clock.now_us, _act, self.recover if runs else self.crash)
 
     def start(self) -> None:
@@ -187,9 +190,9 @@ class Host:
         self._settle()
 
     def leave(self) -> None:
-        """Let go of the world when the run is over, so that both can be freed at once."""
+        """Let go of the context when the run is over, so that both can be freed at once."""
         self.timers.forget()
-        del self._world, self._broadcaster, self.timers, self._driver, self._sync
+        del self._context, self._broadcaster, self.timers, self._driver, self._sync
 
     # Slots
 
@@ -263,7 +266,7 @@ class Host:
                     self.processor.after(cost, lambda: self._broadcaster.post(receivers, message))
             case Compute(cost=cost, key=key, slot=slot):
                 self.processor.after(cost, lambda: self._due(key, slot))
-            case Wake(delay_us=delay_us, key=key, slot=slot):
+            case Wait(delay_us=delay_us, key=key, slot=slot):
                 self.processor.at(delay_us, lambda: self._due(key, slot))
             case Answered(slot=slot, moved=moved):
                 self._answered(slot, moved=moved)

@@ -20,6 +20,24 @@ from .trace import Word
 
 
 @unique
+class Purpose(StrEnum):
+    """What a message, or a part of one, is for."""
+
+    UPDATE = "update"
+    PROPOSAL = "proposal"
+    MODEL = "model"
+    PROOF = "proof"
+    OPENING = "opening"
+    KEYS = "keys"
+    VERDICT = "verdict"
+    VOTE = "vote"
+    CATCH_UP = "catch-up"
+    CHECKPOINT = "checkpoint"
+    SEAL = "seal"
+    RECORDS = "records"
+
+
+@unique
 class Work(StrEnum):
     """What computing time goes to, in the order in which a round needs it."""
 
@@ -139,7 +157,7 @@ class Compute:
 
 
 @dataclass(frozen=True, slots=True)
-class Wake:
+class Wait:
     """Wait, then call `Payload.due`."""
 
     delay_us: int
@@ -178,7 +196,7 @@ class Refused:
     """One sentence."""
 
 
-Effect = Input | Post | Compute | Wake | Answered | Passed | Refused
+Effect = Input | Post | Compute | Wait | Answered | Passed | Refused
 """What a host does for its payload. An input is given to the node."""
 
 Effects = Sequence[Effect]

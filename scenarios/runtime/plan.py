@@ -21,16 +21,16 @@ from ..adversaries.conduct import (
 from ..scenario.faults import Crash, Fault, Partition
 from ..scenario.network import NetworkSection
 from ..scenario.own_code import Own
+from .instances import InstanceConfig, configs_of
 from .network import Links, links_of
 from .own_adversary import adversary_in
-from .seats import Seat, seats_of
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
     """One run, whatever is agreed about in it."""
 
-    seats: tuple[Seat, ...]
+    configs: tuple[InstanceConfig, ...]
     """Every instance, sorted, with its misbehaviour."""
     links: Links
     """The network, with what disturbs it."""
@@ -90,7 +90,7 @@ def plan_of(
     faults = [fault for fault in faults if fault not in said]
     correct = correct_instances(faults, instances)
     return Plan(
-        seats=seats_of(faults, instances, seed),
+        configs=configs_of(faults, instances, seed),
         links=links_of(network, hospitals, seed, faults, uniform=uniform),
         lying=lying_hospitals(faults),
         faulty=faulty_hospitals(faults),

@@ -1,5 +1,6 @@
 """How one host notices that it is behind, asks the others, and answers them."""
 
+from collections import Counter
 from dataclasses import replace
 from typing import Final
 
@@ -7,11 +8,51 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..scenario.faults import hospital_of
 from .broadcaster import Broadcaster
-from .inbox import Inbox
+from .context import RunContext
 from .payload import Message, Payload, SyncRequest
 from .processor import Processor
 from .timers import Timers
-from .world import World
+
+WAITING_MAX: Final = 10_000
+"""Messages of one sender that wait at most."""
+
+
+class Inbox:
+    """What a host has received too early."""
+
+    __slots__ = ("_counts", "_waiting", "latest")
+
+    def __init__(self) -> None:
+        self.latest = 0
+        """The latest slot that anybody spoke of: others may have decided all before it."""
+        self._waiting: dict[int, list[tuple[str, Message]]] = {}
+        self._counts: Counter[str] = Counter()
+
+    def keep(self, slot: int, sender: str, message: Message) -> bool:
+        """Keep a message of a later slot; False if there is no room."""
+        self.latest = max(self.latest, slot)
+        if self._counts[sender] >= WAITING_MAX:
+            return False
+        self._waiting.setdefault(slot, []).append((sender, message))
+        self._counts[sender] += 1
+        return True
+
+    def take(self, slot: int) -> list[tuple[str, Message]]:
+        """The messages of a slot that opens, in the order of their coming; what is older goes."""
+        if not self._waiting:
+            return []
+        taken = self._waiting.pop(slot, [])
+        for older in [each for each in self._waiting if each < slot]:
+            del self._waiting[older]
+        self._counts = Counter(sender for kept in self._waiting.values() for sender, _ in kept)
+        return taken
+
+    def clear(self) -> None:
+        """Forget everything: a crash."""
+        self._waiting.clear()
+        self._counts.clear()
+        self.latest = 0
+
 
 BEHIND: Final = "host/behind"
 """The timer that ends a host's patience."""
@@ -30,7 +71,7 @@ class Synchroniser:
         timers: Timers,
         processor: Processor,
         broadcaster: Broadcaster,
-        world: World,
+        context: RunContext,
     ) -> None:
         self.unanswered = False
         """Whether nobody has answered yet since a crash."""
@@ -40,8 +81,8 @@ class Synchroniser:
         self._timers = timers
         self._processor = processor
         self._broadcaster = broadcaster
-        self._patience_us = self._pause_us = world.patience_us
-        self._loses_messages = world.loses_messages
+        self._patience_us = self._pause_us = context.patience_us
+        self._loses_messages = context.loses_messages
         self._asked = 0
 
     def forget(self) -> None:

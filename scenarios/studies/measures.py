@@ -5,8 +5,7 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Final, Literal
 
-from ..coalition.purposes import Purpose
-from ..runtime.payload import Work
+from ..runtime.payload import Purpose, Work
 
 Value = int | float | str | None
 """What a row says of a measure: a number, a status, or null where there is none."""

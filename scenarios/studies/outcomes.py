@@ -8,8 +8,7 @@ from tclearn.ledger.format.block import RecordType
 
 from ..coalition.on_test import OnTest
 from ..coalition.outcome import Outcome
-from ..coalition.purposes import Purpose
-from ..runtime.payload import Work
+from ..runtime.payload import Purpose, Work
 from .measures import Row, stage_measure
 from .updates import measures_of_updates
 

@@ -5,8 +5,8 @@ from math import isfinite
 
 from tclearn.ledger.format.block import RecordType
 
+from ..coalition.learning.update_log import UpdateOutcome, UpdateRow
 from ..coalition.outcome import Outcome, RoundRow
-from ..coalition.update_log import Fate, UpdateRow
 from .measures import Value
 
 
@@ -15,7 +15,7 @@ def measures_of_updates(outcome: Outcome) -> dict[str, Value]:
     honest = [row for row in outcome.updates if not row.origin.poisoned]
     poisoned = [row for row in outcome.updates if row.origin.poisoned]
     forged = [row for row in outcome.updates if row.origin.forged]
-    admitted = _fated(poisoned, Fate.ACCEPTED)
+    admitted = _fated(poisoned, UpdateOutcome.ACCEPTED)
     began = min((row.slot for row in poisoned), default=None)
     in_force = _in_force(outcome.rounds, outcome.first_score)
     attacked = [score for slot, score in in_force if began is not None and slot >= began]
@@ -23,9 +23,11 @@ def measures_of_updates(outcome: Outcome) -> dict[str, Value]:
         "mean_score": sum(score for _, score in in_force) // len(in_force) if in_force else None,
         "lowest_score": min(attacked, default=None),
         "honest_count": len(honest),
-        "honest_rejected": _fated(honest, Fate.REJECTED),
-        "false_alarm_rate": _fated(honest, Fate.REJECTED) / len(honest) if honest else None,
-        "honest_left_out": _fated(honest, Fate.LEFT_OUT),
+        "honest_rejected": _fated(honest, UpdateOutcome.REJECTED),
+        "false_alarm_rate": _fated(honest, UpdateOutcome.REJECTED) / len(honest)
+        if honest
+        else None,
+        "honest_left_out": _fated(honest, UpdateOutcome.LEFT_OUT),
         "honest_over_bound": _over(honest),
         "honest_over_rate": _over(honest) / len(honest) if honest else None,
         "poisoned_count": len(poisoned),
@@ -41,7 +43,7 @@ def measures_of_updates(outcome: Outcome) -> dict[str, Value]:
     }
 
 
-def _fated(rows: Sequence[UpdateRow], fate: Fate) -> int:
+def _fated(rows: Sequence[UpdateRow], fate: UpdateOutcome) -> int:
     return sum(row.fate is fate for row in rows)
 
 

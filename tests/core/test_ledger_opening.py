@@ -35,7 +35,7 @@ from tclearn.ledger.hiding.collecting import holds_packets
 from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage
 from tclearn.ledger.hiding.opening import CollectionOpening
 from tclearn.ledger.state import epoch_of
-from tclearn.scenarios.coalition.colluding_answers import claiming, clearing
+from tclearn.scenarios.coalition.sums.colluding_answers import claiming, clearing
 from tests.core.forge import values_of
 from tests.core.openings import (
     MEMBERS,

@@ -23,7 +23,7 @@ from tclearn.ledger.evidence.files import FalseClaim, FalseSum, Opening, OtherUp
 from tclearn.ledger.hiding.collecting import Hidden
 from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage
 from tclearn.ledger.hiding.opening import CollectionOpening
-from tclearn.scenarios.coalition.colluding_answers import claiming, clearing
+from tclearn.scenarios.coalition.sums.colluding_answers import claiming, clearing
 from tests.core.openings import (
     MEMBERS,
     RULE,

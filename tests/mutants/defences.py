@@ -231,14 +231,14 @@ _SECRETS = (
 _NEW_KEYS = (
     Defence(
         "a leader makes up the root of two others",
-        "scenarios/coalition/judgement.py",
+        "scenarios/coalition/hospital/judgement.py",
         "sound = holds(mine, candidate)",
         "sound = True",
         _EPOCHS + "a_leader_that_makes_up_keys_is_refused",
     ),
     Defence(
         "somebody else shows a key in the name of a member, and reads what is sealed to it",
-        "scenarios/coalition/signer.py",
+        "scenarios/coalition/wire/verifier.py",
         "self.check_fields(key, CARD_LABEL, card_fields(card, self._chain_id), signature)",
         "pass",
         _EPOCHS + "broken_cards_come_first_and_change_nothing",
@@ -266,7 +266,7 @@ _NEW_KEYS = (
     ),
     Defence(
         "who has left gets later models with the blocks that it reads",
-        "scenarios/coalition/member.py",
+        "scenarios/coalition/hospital/member.py",
         "if secret and request.node not in replica.state.members.nodes:",
         "if False:",
         _OBSERVERS + "who_has_left_or_not_joined_yet_is_sent_no_models",
@@ -298,7 +298,7 @@ _SETS = (
     ),
     Defence(
         "two sums whose difference is one update",
-        "scenarios/coalition/incarnation.py",
+        "scenarios/coalition/state/incarnation.py",
         "hides = state.genesis.masks or self.sums is not None",
         "hides = self.sums is not None",
         _OTHERS + "after_a_refused_model_the_others_learn_on_without_who_is_away",
@@ -312,7 +312,7 @@ _SETS = (
     ),
     Defence(
         "seeds are shown before the ledger says whose updates count",
-        "scenarios/coalition/contributing.py",
+        "scenarios/coalition/hospital/contributing.py",
         "return (Post(leaders, UpdateMessage(open_slot.slot, base, *signed)),)",
         "seed = mine.masks.own_seed(open_slot.slot)\n"
         "        early = SeedMessage(open_slot.slot + 1, self._node, seed)\n"
@@ -480,14 +480,14 @@ _DRAWS = (
     ),
     Defence(
         "nobody says who is silent in a dispute",
-        "scenarios/coalition/opening_exchange.py",
+        "scenarios/coalition/sums/unmasking.py",
         "late = sorted(self._owing - self._late, key=natural)",
         "late = list[NodeId]()",
         _ROUNDS + "who_says_nothing_in_a_dispute_is_named_as_silent",
     ),
     Defence(
         "seeds part the honest authors, and nobody outside notices",
-        "scenarios/coalition/secrecy.py",
+        "scenarios/coalition/monitor/secrecy.py",
         "elif len(groups) > 1:",
         "elif False:",
         _ROUNDS + "secrecy_is_violated_once_liars_can_open_a_smaller_sum",
@@ -497,14 +497,14 @@ _DRAWS = (
 _TWICE = (
     Defence(
         "who crashes signs anew what it had signed",
-        "scenarios/coalition/signer.py",
+        "scenarios/coalition/wire/signer.py",
         'return self._release(slot, "update", needed.label, needed.fields)',
         "return sign_value(self._key, needed.label, needed.fields)",
         _ROUNDS + "who_crashes_hands_in_the_same_update_with_the_same_signature",
     ),
     Defence(
         "two updates are signed for one slot, and nobody compares them",
-        "scenarios/coalition/evidence_pool.py",
+        "scenarios/coalition/state/evidence_pool.py",
         "elif first[0] != said and entry.author != self._node:",
         "elif False:",
         _ROUNDS + "who_signs_two_updates_for_one_slot_is_named[hidden]",
@@ -648,36 +648,36 @@ _JOINT_KEY = (
     ),
     Defence(
         "a leader has a single encrypted update opened",
-        "scenarios/coalition/sum_opening.py",
+        "scenarios/coalition/sums/decryption.py",
         "if len(authors) < keys.quorum:",
         "if not authors:",
         _ENCRYPTING + "a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot",
     ),
     Defence(
         "a leader has one encrypted update opened under the names of several authors",
-        "scenarios/coalition/signer.py",
+        "scenarios/coalition/wire/verifier.py",
         "self.check_fields(key_of(term.author, members), TERM_LABEL, fields, term.signature)",
         "pass",
         _ENCRYPTING + "a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot",
     ),
     Defence(
         "two encrypted sums whose difference is one update",
-        "scenarios/coalition/incarnation.py",
+        "scenarios/coalition/state/incarnation.py",
         "hides = state.genesis.masks or self.sums is not None",
         "hides = state.genesis.masks",
         _OTHERS + "two_sums_under_a_joint_key_do_not_say_their_difference",
     ),
     Defence(
         "a leader has two sums opened in one slot",
-        "scenarios/coalition/sum_exchange.py",
+        "scenarios/coalition/sums/encrypted.py",
         'raise Violation("BAD_PAYLOAD", "one sum to open in a slot", "another") from None',
         "pass",
         _ENCRYPTING + "a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot",
     ),
     Defence(
         "a false part of a decryption in the name of an honest holder",
-        "scenarios/coalition/sum_exchange.py",
-        "self._common.verifier.check_part(part, request, found.sum.name, state.members)",
+        "scenarios/coalition/sums/encrypted.py",
+        "self._shared.verifier.check_part(part, request, found.sum.name, state.members)",
         "pass",
         _ENCRYPTING + "nobody_is_suspected_for_a_part_that_another_made_up",
     ),
@@ -690,21 +690,21 @@ _JOINT_KEY = (
     ),
     Defence(
         "one encrypted sum is opened by any number of sets of holders",
-        "scenarios/coalition/signer.py",
+        "scenarios/coalition/wire/signer.py",
         "except ConflictError:\n            return None\n\n    def forget_before",
         'except ConflictError:\n            return b"again"\n\n    def forget_before',
         _ENCRYPTING + "a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot",
     ),
     Defence(
         "a false part of a decryption loses the round",
-        "scenarios/coalition/sum_exchange.py",
+        "scenarios/coalition/sums/encrypted.py",
         "again = self._ask_others(found, open_slot, mine, keys)",
         "again: Effects = ()",
         _ENCRYPTING + "a_holder_that_gives_false_parts_is_suspected_and_costs_no_round",
     ),
     Defence(
         "the crash of a leader loses an encrypted sum",
-        "scenarios/coalition/sum_exchange.py",
+        "scenarios/coalition/sums/encrypted.py",
         "if asked is None or asked[0] != open_slot.slot:",
         "if True:",
         _ENCRYPTING + "a_crash_while_a_sum_is_opened_loses_nothing[its leader is answered]",

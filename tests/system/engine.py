@@ -21,7 +21,7 @@ from tclearn.scenarios.cli.run import exit_status
 from tclearn.scenarios.coalition.founding import Coalition, found
 from tclearn.scenarios.coalition.outcome import Outcome
 from tclearn.scenarios.coalition.run import Follower, simulate
-from tclearn.scenarios.coalition.signer import Signer
+from tclearn.scenarios.coalition.wire.signer import Signer
 from tclearn.scenarios.runs.results import RunResult
 from tclearn.scenarios.runs.running import ended
 from tclearn.scenarios.runs.summary import Summary
@@ -204,8 +204,8 @@ def crash_after(
         if seen == number + 1:
             target = hosts[hospital]
             crashed.append(time_us + 1)
-            target._world.clock.call(1, lambda *_: target.crash())
-            target._world.clock.call(1 + back_us, lambda *_: target.recover())
+            target._context.clock.call(1, lambda *_: target.crash())
+            target._context.clock.call(1 + back_us, lambda *_: target.recover())
 
     patch.setattr(Host, "join", joined)
     patch.setattr(Trace, "add", added)

@@ -13,7 +13,7 @@ import pytest
 
 from tclearn.scenarios.adversaries import expanded, lying_hospitals
 from tclearn.scenarios.agreement.trial import Verdicts, trial_of
-from tclearn.scenarios.coalition.ending import Repetition
+from tclearn.scenarios.coalition.monitor.stall import StallDetector
 from tclearn.scenarios.runtime.findings import Invariant, Status
 from tclearn.scenarios.scenario.faults import Poison
 from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
@@ -59,7 +59,7 @@ def test_no_honest_hospital_is_wronged_in_a_random_run(
         check_blame(found, Scenario.model_validate({"scenario": "x", **keys}))
         if found.verdicts["termination"] != "held":
             with monkeypatch.context() as patient:
-                patient.setattr(Repetition, "is_all", lambda _: False)
+                patient.setattr(StallDetector, "is_all", lambda _: False)
                 further = run(tmp_path / f"{seed}-further", **keys)
             assert further.types == found.types, f"seed {seed} had not stalled"
 

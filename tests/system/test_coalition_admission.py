@@ -8,11 +8,11 @@ import pytest
 
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.standing import refusal_of
-from tclearn.scenarios.coalition.combining import Combining
 from tclearn.scenarios.coalition.founding import found as founded
-from tclearn.scenarios.coalition.judgement import COMBINED_REASON
-from tclearn.scenarios.coalition.learner import Learner
+from tclearn.scenarios.coalition.hospital.judgement import COMBINED_REASON
+from tclearn.scenarios.coalition.learning.learner import Learner
 from tclearn.scenarios.coalition.learning_alone import learn
+from tclearn.scenarios.coalition.sums.clear import Combining
 from tclearn.scenarios.errors import MisfitError
 from tclearn.scenarios.replay.audit import audit_by_replay
 from tclearn.scenarios.scenario.load import parse

@@ -16,20 +16,22 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Action, MembershipNotice
 from tclearn.ledger.standing import Rejection
-from tclearn.scenarios.coalition.checker import Checker, Finding, Invariant, Status
-from tclearn.scenarios.coalition.lessons import Poisoning
-from tclearn.scenarios.runtime.findings import HIDING
+from tclearn.scenarios.coalition.learning.poisoning import Poisoning
+from tclearn.scenarios.coalition.monitor.checker import InvariantChecker
+from tclearn.scenarios.runtime.findings import HIDING, Finding, Invariant, Status
 from tests.core.forge import Forge, grow, model_bytes, start
 
 HONEST = frozenset({"h1", "h2"})
 
 
-def checker(forge: Forge, genesis: Block, poisonings: dict[str, tuple[Poisoning, ...]]) -> Checker:
+def checker(
+    forge: Forge, genesis: Block, poisonings: dict[str, tuple[Poisoning, ...]]
+) -> InvariantChecker:
     by_node = {node: poisonings[node] for node in forge.nodes if node in poisonings}
-    return Checker(genesis, HONEST, HONEST, by_node)
+    return InvariantChecker(genesis, HONEST, HONEST, by_node)
 
 
-def said(watch: Checker, instance: str, block: Block) -> None:
+def said(watch: InvariantChecker, instance: str, block: Block) -> None:
     """Let a hospital say what leads to a block: its verdict and its vote."""
     core = block.core
     accept = core.type is not RecordType.REJECTED
@@ -42,7 +44,7 @@ def said(watch: Checker, instance: str, block: Block) -> None:
         watch.said(instance, statement)
 
 
-def play(watch: Checker, blocks: list[Block]) -> dict[Invariant, Finding]:
+def play(watch: InvariantChecker, blocks: list[Block]) -> dict[Invariant, Finding]:
     """Every honest hospital says and records the same blocks."""
     for block in blocks[1:]:
         said(watch, "h1", block)
@@ -148,7 +150,9 @@ def test_a_rejected_poisoned_candidate_is_contained() -> None:
     assert watch.findings(still_running=True)[Invariant.CONTAINMENT].status is Status.HELD
 
 
-def quarantined(refusing: Sequence[str], *, poisoned: bool = False) -> tuple[Checker, Finding]:
+def quarantined(
+    refusing: Sequence[str], *, poisoned: bool = False
+) -> tuple[InvariantChecker, Finding]:
     """h1's own candidate is rejected, and h1 quarantined for it; some honest ones refused it."""
     forge = Forge(quarantine_after=1)
     genesis = forge.genesis()

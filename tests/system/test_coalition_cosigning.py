@@ -19,7 +19,8 @@ from tclearn.ledger.format.verifier_key import VerifierKey, format_vkey
 from tclearn.ledger.storage.guards import ConflictError
 from tclearn.ledger.storage.stores import DiskLedger
 from tclearn.ledger.transparency.policy import Policy, check_policy, parse_policy
-from tclearn.scenarios.coalition.cosigning import CosignatureMessage, Cosigner, HeadMessage
+from tclearn.scenarios.coalition.state.cosigner import Cosigner
+from tclearn.scenarios.coalition.wire.messages import CosignatureMessage, HeadMessage
 
 A, B, C = (NodeId(name) for name in "abc")
 CHAIN = sha256(b"chain")

@@ -13,9 +13,9 @@ from numpy.typing import NDArray
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.candidate import UpdateEntry
-from tclearn.scenarios.coalition.secrecy import SecrecyChecker
-from tclearn.scenarios.coalition.sum_messages import PartialMessage
-from tclearn.scenarios.coalition.wire import UpdateMessage
+from tclearn.scenarios.coalition.monitor.secrecy import SecrecyChecker
+from tclearn.scenarios.coalition.wire.messages import UpdateMessage
+from tclearn.scenarios.coalition.wire.sum_messages import PartialMessage
 from tclearn.scenarios.runtime.host import Host
 from tests.system.engine import crash, faults, run
 

@@ -12,16 +12,16 @@ from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.storage.segments import SUM_STATE_FILE
-from tclearn.scenarios.coalition.encrypting import SumKeys
-from tclearn.scenarios.coalition.member import Member
-from tclearn.scenarios.coalition.sum_messages import (
+from tclearn.scenarios.coalition.hospital.member import Hospital
+from tclearn.scenarios.coalition.sums.decryption import responders_of
+from tclearn.scenarios.coalition.wire.joint_key import SumKeys
+from tclearn.scenarios.coalition.wire.sum_messages import (
     REQUEST_LABEL,
     PartialMessage,
     SumRequest,
     request_fields,
     sum_name,
 )
-from tclearn.scenarios.coalition.sum_opening import responders_of
 from tclearn.scenarios.runtime.host import Host
 from tests.system.engine import crash, faults, run
 
@@ -98,7 +98,7 @@ def test_holders_are_asked_in_turn_and_who_spoils_sums_last() -> None:
 
 def test_a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot(tmp_path: Path) -> None:
     """Whatever a leader signs. It never sees what opens a single update."""
-    members: dict[str, Member] = {}
+    members: dict[str, Hospital] = {}
     given: dict[tuple[int, str], set[int]] = {}
 
     def lie(message: SumRequest, **changes: Any) -> SumRequest:
@@ -156,8 +156,8 @@ def test_a_crash_while_a_sum_is_opened_loses_nothing(tmp_path: Path, kind: type)
     def stop(host: Host, _: str, message: Any) -> Sequence[Any]:
         if isinstance(message, kind) and not crashed:
             crashed.append(host.instance)
-            host._world.clock.call(1, lambda *_: host.crash())
-            host._world.clock.call(1000, lambda *_: host.recover())
+            host._context.clock.call(1, lambda *_: host.crash())
+            host._context.clock.call(1000, lambda *_: host.recover())
         if isinstance(message, PartialMessage):
             about = (message.slot, message.author, message.attempt)
             parts.setdefault(about, set()).add(message.partial)

@@ -9,7 +9,8 @@ from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.scenarios.coalition.founding import found
 from tclearn.scenarios.coalition.learning_alone import learn, why_not
-from tclearn.scenarios.coalition.outcome import Outcome, Recorder
+from tclearn.scenarios.coalition.monitor.recorder import Recorder
+from tclearn.scenarios.coalition.outcome import Outcome
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.runtime.directory import MemoryRun
 from tclearn.scenarios.scenario.load import load, parse, resolved_yaml

@@ -24,8 +24,8 @@ from tclearn.ledger.hiding.keys import EpochKeys
 from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage
 from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
 from tclearn.ledger.storage.segments import EPOCH_KEYS_FILE
-from tclearn.scenarios.coalition.secrecy import SecrecyChecker
-from tclearn.scenarios.coalition.wire import UpdateMessage
+from tclearn.scenarios.coalition.monitor.secrecy import SecrecyChecker
+from tclearn.scenarios.coalition.wire.messages import UpdateMessage
 from tclearn.scenarios.runtime.findings import Invariant, Status
 from tclearn.scenarios.runtime.host import Host
 from tests.system.engine import Run, check_harmless, crash, crash_after, faults, run
@@ -62,7 +62,7 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> tuple[Run, list[UpdateMes
         if isinstance(message, UpdateMessage):
             updates.append(message)
         elif isinstance(message, SeedMessage | AnswerMessage):
-            others.append((host._world.clock.now_us, message))
+            others.append((host._context.clock.now_us, message))
         return [message]
 
     return run(tmp_path_factory.mktemp("whole"), HIDDEN, change=listen), updates, others

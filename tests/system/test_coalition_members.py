@@ -20,7 +20,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import MembershipNotice, OpinionNotice, membership
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.scenarios.agreement.trial import PROTOCOLS, trial_of
-from tclearn.scenarios.coalition.wire import NoticeMessage
+from tclearn.scenarios.coalition.wire.messages import NoticeMessage
 from tclearn.scenarios.errors import ScenarioError, SimulationError
 from tclearn.scenarios.runtime.host import Host
 from tclearn.scenarios.scenario.load import parse

@@ -14,9 +14,9 @@ from tclearn.ledger.evidence.judgement import FalseProof, check_evidence, decode
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.notice import Misconduct
-from tclearn.scenarios.coalition import norms
 from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learner import Learner
+from tclearn.scenarios.coalition.learning import norms
+from tclearn.scenarios.coalition.learning.learner import Learner
 from tclearn.scenarios.coalition.outcome import Outcome
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.runtime.directory import RunDirectory

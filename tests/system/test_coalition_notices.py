@@ -39,12 +39,11 @@ from tclearn.ledger.format.notice import (
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.scenarios.coalition.evidence_pool import EvidencePool
 from tclearn.scenarios.coalition.founding import found as founded
-from tclearn.scenarios.coalition.incarnation import Incarnation
-from tclearn.scenarios.coalition.judgement import judge
-from tclearn.scenarios.coalition.reviewing import BlockMessage
-from tclearn.scenarios.coalition.wire import Draft, UpdateMessage
+from tclearn.scenarios.coalition.hospital.judgement import judge
+from tclearn.scenarios.coalition.state.evidence_pool import EvidencePool
+from tclearn.scenarios.coalition.state.incarnation import Incarnation
+from tclearn.scenarios.coalition.wire.messages import Draft, ReviewRequest, UpdateMessage
 from tclearn.scenarios.runtime.host import Host
 from tclearn.scenarios.scenario.load import parse
 from tests.product.program import one_object, tclearn
@@ -169,7 +168,7 @@ class Court:
         both = (self.signed(node, self.verdict(accept), by) for accept in (True, False))
         return Equivocation(self.chain_id, *both)
 
-    def matter(self, evidence: Equivocation, *culprits: NodeId) -> Matter:
+    def motion(self, evidence: Equivocation, *culprits: NodeId) -> Matter:
         """A notice of it, whether it is so or not."""
         accused = culprits or (evidence.first.node,)
         subject = evidence_subject(evidence)
@@ -182,58 +181,58 @@ class Court:
 
 
 def pool_that_says(
-    patch: pytest.MonkeyPatch, matters: Mapping[int, Callable[[Court], Matter]]
+    patch: pytest.MonkeyPatch, motions: Mapping[int, Callable[[Court], Matter]]
 ) -> None:
     """Let whoever leads the slot after a height propose this in the place of what it would."""
-    original = EvidencePool.next_matter
+    original = EvidencePool.next_motion
 
-    def next_matter(pool: EvidencePool, state: ChainState) -> Matter | None:
-        matter = matters.get(state.height)
-        if matter is None:
+    def next_motion(pool: EvidencePool, state: ChainState) -> Matter | None:
+        motion = motions.get(state.height)
+        if motion is None:
             return original(pool, state)
-        return matter(Court(pool._genesis))
+        return motion(Court(pool._genesis))
 
-    patch.setattr(EvidencePool, "next_matter", next_matter)
+    patch.setattr(EvidencePool, "next_motion", next_motion)
 
 
 def bad_signature(court: Court) -> Matter:
     evidence = court.equivocation(H4)
     flipped = bytes([evidence.second.signature[0] ^ 1]) + evidence.second.signature[1:]
-    return court.matter(replace(evidence, second=replace(evidence.second, signature=flipped)))
+    return court.motion(replace(evidence, second=replace(evidence.second, signature=flipped)))
 
 
 def framed(court: Court) -> Matter:
     """A liar signs both statements in the name of another."""
-    return court.matter(court.equivocation(H3, by=H1))
+    return court.motion(court.equivocation(H3, by=H1))
 
 
 def no_contradiction(court: Court) -> Matter:
     digest = quorum_set_digest(court.quorum_sets[H4])
     said = (Nominate(1, digest, votes, ()) for votes in ((), (sha256(b"x"),)))
-    return court.matter(Equivocation(court.chain_id, *(court.signed(H4, each) for each in said)))
+    return court.motion(Equivocation(court.chain_id, *(court.signed(H4, each) for each in said)))
 
 
 def the_same_twice(court: Court) -> Matter:
     once = court.signed(H4, court.verdict(True))
-    return court.matter(Equivocation(court.chain_id, once, once))
+    return court.motion(Equivocation(court.chain_id, once, once))
 
 
 def another_culprit(court: Court) -> Matter:
-    return court.matter(court.equivocation(H4), H2)
+    return court.motion(court.equivocation(H4), H2)
 
 
 def one_culprit_more(court: Court) -> Matter:
-    return court.matter(court.equivocation(H4), H2, H4)
+    return court.motion(court.equivocation(H4), H2, H4)
 
 
 def two_nodes(court: Court) -> Matter:
     one, other = court.signed(H3, court.verdict(True)), court.signed(H4, court.verdict(False))
-    return court.matter(Equivocation(court.chain_id, one, other))
+    return court.motion(Equivocation(court.chain_id, one, other))
 
 
 def another_chain(court: Court) -> Matter:
     court.chain_id = Digest(sha256(b"x"))
-    return court.matter(court.equivocation(H4))
+    return court.motion(court.equivocation(H4))
 
 
 def no_file(court: Court) -> Matter:
@@ -318,7 +317,7 @@ def test_nobody_shows_the_data_of_another_for_review(tmp_path: Path) -> None:
     """A forged block that comes first would have its reviewers sign for it, and for no other."""
 
     def forged(host: Host, sender: str, message: Any) -> list[Any]:
-        if isinstance(message, BlockMessage):
+        if isinstance(message, ReviewRequest):
             another = next(each for each in NODES if each not in (sender, host.node))
             host._take(another, replace(message, data=sha256(b"forged")))
         return [message]
@@ -482,7 +481,7 @@ def test_only_who_refused_a_hospital_itself_helps_to_quarantine_it(
             answer = replace(answer, accept=False, reason="local-score")
         return took, answer
 
-    monkeypatch.setattr("tclearn.scenarios.coalition.member.judge", unlike)
+    monkeypatch.setattr("tclearn.scenarios.coalition.hospital.member.judge", unlike)
     found = run(
         tmp_path,
         rounds=5,

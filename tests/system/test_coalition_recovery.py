@@ -17,10 +17,10 @@ from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.storage.segments import segment_path
-from tclearn.scenarios.coalition.wire import StatementMessage
+from tclearn.scenarios.coalition.wire.messages import StatementMessage
 from tclearn.scenarios.errors import ScenarioError
 from tclearn.scenarios.runtime.host import Host
-from tclearn.scenarios.runtime.inbox import WAITING_MAX, Inbox
+from tclearn.scenarios.runtime.synchroniser import WAITING_MAX, Inbox
 from tests.places import CAMPAIGN
 from tests.system.engine import (
     PROTOCOLS,

@@ -20,7 +20,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.scenarios.coalition.costs import CostProfile
 from tclearn.scenarios.coalition.founding import found
 from tclearn.scenarios.coalition.outcome import Outcome
-from tclearn.scenarios.coalition.wire import Draft, StatementMessage, UpdateMessage
+from tclearn.scenarios.coalition.wire.messages import Draft, StatementMessage, UpdateMessage
 from tclearn.scenarios.runtime.directory import MemoryRun, RunDirectory
 from tclearn.scenarios.runtime.host import Host
 from tclearn.scenarios.runtime.trace import Trace

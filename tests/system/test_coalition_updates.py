@@ -9,7 +9,7 @@ import torch
 from tclearn import load_run
 from tclearn.fl.quantize import Quantizer, clipped
 from tclearn.fl.update import norm_of
-from tclearn.scenarios.coalition.update_log import Fate, Origin, UpdateRow
+from tclearn.scenarios.coalition.learning.update_log import Origin, UpdateOutcome, UpdateRow
 from tclearn.scenarios.runs.metrics import write_tables
 from tclearn.scenarios.runs.tables import COLUMNS
 
@@ -28,7 +28,7 @@ def test_in_turn_each_round_has_the_update_of_its_leader(tmp_path: Path) -> None
         (row.height, row.proposer) for row in found.outcome.rounds if row.type.value == "accepted"
     ]
     for row in found.outcome.updates:
-        assert row.fate is Fate.ACCEPTED
+        assert row.fate is UpdateOutcome.ACCEPTED
         assert row.origin.norm == row.origin.sent_norm > 0
         assert row.origin == Origin(row.origin.norm, row.origin.norm, *(False,) * 3)
         assert row.refused_by == ()
@@ -39,7 +39,7 @@ def test_averaged_each_round_has_an_update_of_everybody(tmp_path: Path) -> None:
     assert [(row.slot, row.instance) for row in found.outcome.updates] == [
         (slot, f"hospital-{number}") for slot in (1, 2) for number in (1, 2, 3, 4)
     ]
-    assert {row.fate for row in found.outcome.updates} == {Fate.ACCEPTED}
+    assert {row.fate for row in found.outcome.updates} == {UpdateOutcome.ACCEPTED}
 
 
 def test_what_is_longer_than_the_bound_is_clipped_to_it(tmp_path: Path) -> None:
@@ -57,7 +57,7 @@ def test_what_is_longer_than_the_bound_is_clipped_to_it(tmp_path: Path) -> None:
         longest = min(row.origin.norm, bound)
         assert row.origin.over_bound == (row.origin.norm > bound)
         assert 0.99 * longest < row.origin.sent_norm <= longest * (1 + 1e-6)
-        assert row.fate is Fate.ACCEPTED
+        assert row.fate is UpdateOutcome.ACCEPTED
 
 
 def test_a_forged_update_says_so_and_who_refused_it(tmp_path: Path) -> None:
@@ -71,8 +71,8 @@ def test_a_forged_update_says_so_and_who_refused_it(tmp_path: Path) -> None:
     assert forged.origin.over_bound
     assert forged.origin.sent_norm == pytest.approx(forged.origin.norm, rel=1e-2)
     assert forged.refused_by == (leader,)
-    assert forged.fate is Fate.LEFT_OUT
-    assert all(row.fate is Fate.ACCEPTED and not row.refused_by for row in rows.values())
+    assert forged.fate is UpdateOutcome.LEFT_OUT
+    assert all(row.fate is UpdateOutcome.ACCEPTED and not row.refused_by for row in rows.values())
 
 
 def test_everybody_refuses_the_proposal_of_a_leader_that_forges(tmp_path: Path) -> None:
@@ -80,7 +80,7 @@ def test_everybody_refuses_the_proposal_of_a_leader_that_forges(tmp_path: Path) 
     found = run(tmp_path, PROVEN % (0.05, "sequential", 3), faults=faults(attack))
     forged = next(row for row in found.outcome.updates if row.instance == "hospital-1")
     assert forged.refused_by == ("hospital-2", "hospital-3", "hospital-4")
-    assert forged.fate is Fate.LEFT_OUT
+    assert forged.fate is UpdateOutcome.LEFT_OUT
 
 
 def test_a_poisoned_update_is_in_the_candidate_that_is_rejected(tmp_path: Path) -> None:
@@ -90,7 +90,7 @@ def test_a_poisoned_update_is_in_the_candidate_that_is_rejected(tmp_path: Path) 
         faults=faults("{kind: poison, hospital: hospital-3, attack: nan}"),
     )
     rows = {row.instance: row for row in found.outcome.updates}
-    assert rows["hospital-3"].fate is Fate.REJECTED
+    assert rows["hospital-3"].fate is UpdateOutcome.REJECTED
     assert math.isnan(rows["hospital-3"].origin.norm)
     assert {row.instance for row in rows.values() if row.origin.poisoned} == {"hospital-3"}
 

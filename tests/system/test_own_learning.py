@@ -12,7 +12,7 @@ from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.cohort import Samples
 from tclearn.fl.collusion import AttackerKnowledge
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
-from tclearn.scenarios.coalition.own_learning import attacks_of, check_of, rule_of
+from tclearn.scenarios.coalition.learning.own_learning import attacks_of, check_of, rule_of
 from tclearn.scenarios.scenario.own_code import OwnCodeError
 from tests.system.own_code import EXAMPLES, allowed, written
 

@@ -42,10 +42,10 @@ from tclearn.ledger.format.genesis import Genesis, run_digest
 from tclearn.ledger.format.seal import ProposalSeal, Seal, VerdictSeal, VoteSeal, sealed_statement
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_records
-from tclearn.scenarios.coalition.candidates import claim_of, model_file
 from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.judge import FIRST_BAR
-from tclearn.scenarios.coalition.lessons import Lessons
+from tclearn.scenarios.coalition.learning.batch_training import BatchTraining
+from tclearn.scenarios.coalition.learning.candidates import claim_of, model_file
+from tclearn.scenarios.coalition.learning.judge import FIRST_BAR
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.replay import ReplayReport, audit_by_replay
 from tclearn.scenarios.runs import inputs as replay_inputs
@@ -661,13 +661,13 @@ def test_who_learns_from_withdrawn_records_is_named_by_a_replay(
         "consent.yaml",
     )
     with monkeypatch.context() as patch:
-        original = Lessons.heed
+        original = BatchTraining.restrict
 
-        def heed(lessons: Lessons, instance: str, samples: Samples) -> None:
+        def restrict(lessons: BatchTraining, instance: str, samples: Samples) -> None:
             if instance != H2:
                 original(lessons, instance, samples)
 
-        patch.setattr(Lessons, "heed", heed)
+        patch.setattr(BatchTraining, "restrict", restrict)
         run = recorded(scenario, tmp_path / "run")
     assert audit_run(run).findings == ()  # the ledger alone cannot tell
     report = audit_by_replay(run, "L5")

@@ -37,7 +37,7 @@ from tclearn.scenarios.agreement.trial import Trial, Verdicts, trial_of
 from tclearn.scenarios.agreement.values import SlotValues, accepts, reason_of
 from tclearn.scenarios.coalition.costs import CostProfile
 from tclearn.scenarios.coalition.founding import Coalition, found
-from tclearn.scenarios.coalition.judgement import judge
+from tclearn.scenarios.coalition.hospital.judgement import judge
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.runtime.directory import RunDirectory
 from tclearn.scenarios.runtime.findings import Invariant
@@ -164,7 +164,7 @@ def by_coalition(scenario: Scenario, trial: Trial, folder: Path) -> Course:
     with pytest.MonkeyPatch.context() as patch:
         for name in ("fsync", "fdatasync"):  # nobody cuts the power here
             patch.setattr(os, name, lambda _: None)
-        patch.setattr("tclearn.scenarios.coalition.member.judge", judged)
+        patch.setattr("tclearn.scenarios.coalition.hospital.member.judge", judged)
         outcome = simulate(scenario, coalition, directory, lambda _: None, lambda: None, course)
     course.verdicts = {each: outcome.findings[Invariant(each)].status.value for each in COMPARED}
     return course

@@ -54,7 +54,7 @@ class Rounds:
 
 
 @dataclass(frozen=True, slots=True)
-class Wall:
+class RoundFirewall:
     """Rounds whose messages do not get through."""
 
     rounds: Rounds
@@ -102,11 +102,15 @@ def release_us(cuts: Sequence[Cut], now_us: int) -> int | None:
     return now_us
 
 
-def walls_between(firewalls: Sequence[Firewall], sender: str, receiver: str) -> tuple[Wall, ...]:
+def firewalls_between(
+    firewalls: Sequence[Firewall], sender: str, receiver: str
+) -> tuple[RoundFirewall, ...]:
     """Return the rounds in which an instance cannot send to another."""
     return tuple(
         # Nothing ends a wall to the end of the run, so that what it holds is lost.
-        Wall(Rounds(wall.from_round, wall.until_round), wall.drop or wall.until_round is None)
+        RoundFirewall(
+            Rounds(wall.from_round, wall.until_round), wall.drop or wall.until_round is None
+        )
         for wall in firewalls
         if sender in wall.senders and receiver in wall.receivers
     )

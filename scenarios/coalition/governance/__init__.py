@@ -1,0 +1,1 @@
+"""Requests other than models: membership changes, rollbacks, opinions, peer review."""

@@ -1,0 +1,256 @@
+"""What a hospital asks of the coalition beside models: to join, to leave, to go back to a model.
+
+It signs what it says for one slot and sends it to everybody. The leader of that slot puts it to the
+vote in the place of a model. The hospital asks again in each slot until the coalition has decided,
+whichever way.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from tclearn.consensus.messages import Validated
+from tclearn.consensus.statements import REASON_SOUND
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.block import Block, Core
+from tclearn.ledger.format.body import Body
+from tclearn.ledger.format.genesis import Member
+from tclearn.ledger.format.notice import (
+    SIGNED_WITH_NEW_KEY,
+    Action,
+    MembershipNotice,
+    Notice,
+    OpinionNotice,
+    QualityNotice,
+    RollBackNotice,
+    membership,
+)
+from tclearn.ledger.state import ChainState
+
+from ...runtime.payload import Cost, Effects, Post
+from ...scenario import notices as planned
+from ...scenario.quorum_sets import quorum_sets_of
+from ..state.incarnation import Incarnation
+from ..state.proposing import AHEAD, Motion
+from ..state.shared import Shared
+from ..wire.messages import NoticeMessage
+from ..wire.sealing import refusal_of_change
+from .reviewing import reviewed
+from .rollback_check import RollbackCheck
+
+OPPOSED: Final = "opposed"
+"""Reason of a verdict on a notice that this hospital votes against."""
+NO_LOSS: Final = "no-loss"
+"""Reason of a verdict on a way back from a model that this hospital finds good."""
+UNHEARD: Final = "unheard"
+"""Reason of a verdict on a key that a notice brings, of which its hospital told nobody before."""
+
+About = tuple[str, NodeId]
+"""What a notice does, and who asks for it."""
+
+
+def about(notice: Notice) -> About | None:
+    """What a notice does, and who asks for it; None for what nobody asks for himself."""
+    match notice:
+        case MembershipNotice(action=action, node=node) if action is not Action.QUARANTINE:
+            return action.value, node
+        case OpinionNotice(expert=expert):
+            return "opinion", expert
+        case RollBackNotice(author=author):
+            return "roll-back", author
+        case QualityNotice(owner=owner):
+            return "quality", owner
+        case _:
+            return None
+
+
+class NoticePool:
+    """What one hospital asks for, and what others ask of it."""
+
+    def __init__(self, node: NodeId, shared: Shared, mine: Incarnation) -> None:
+        """Ask for nothing yet; what stands on the ledger is settled.
+
+        Args:
+            node: Whose it is.
+            shared: What the hospitals of the run ask for, who votes against it, and which keys
+                they were told; and what checks signatures.
+            mine: Its ledger, its keys and its data.
+        """
+        rules = shared.rules
+        self._node = node
+        self._mine = mine
+        self._past = RollbackCheck(mine)
+        self._verifier = shared.verifier
+        self._told_keys = rules.told_keys
+        ordered = sorted(rules.notices, key=lambda each: each.from_round)
+        self._own = [each for each in ordered if each.hospital == node]
+        losses = (each.from_round for each in self._own if isinstance(each, planned.Replace))
+        self._lost_from = next(losses, None)
+        self._opposed = {(each.kind, each.hospital) for each in ordered if node in each.against}
+        self._opinions: dict[int, OpinionNotice] = {}
+        self._asked: dict[int, dict[tuple[NodeId, About], NoticeMessage]] = {}
+        self._decided: dict[About, int] = {}
+        for block in mine.replica.blocks() if ordered and mine.replica.state.height else ():
+            self.settle(block)
+
+    def settle(self, block: Block) -> None:
+        """Close what the coalition has decided, whichever way."""
+        body = block.core.body
+        found = about(body) if isinstance(body, Notice) else None
+        if found is None or self._is_unheard(body):
+            return
+        self._decided[found] = block.core.height
+        kind, author = found
+        if author == self._node:
+            settled = next((each for each in self._own if each.kind == kind), None)
+            self._own = [each for each in self._own if each is not settled]
+
+    def has_lost_key(self, state: ChainState) -> bool:
+        """Whether this hospital has lost its first key by now."""
+        return self._lost_from is not None and state.round_count + 1 >= self._lost_from
+
+    def _is_unheard(self, body: Body) -> bool:
+        """Whether somebody asks for a key that no member knows, and nobody was told of it."""
+        if not isinstance(body, MembershipNotice) or body.action not in SIGNED_WITH_NEW_KEY:
+            return False
+        told = self._told_keys.get(body.node, ())
+        return body.member is None or body.member.voting_key not in told
+
+    def ask(self, state: ChainState, peers: tuple[str, ...], signing: Cost) -> Effects:
+        """Ask for what is due, in the slot after the one that opens."""
+        due = [each for each in self._own if each.from_round <= state.round_count + 1]
+        # Whoever has no key that the others know is heard of nothing else.
+        for each in sorted(due, key=lambda each: not isinstance(each, planned.Replace)):
+            notice = self._notice(each, state)
+            if notice is None:
+                continue
+            first = state.height + AHEAD
+            # Where updates are hidden, every other slot has no place for it.
+            messages = self._signed(notice, range(first, first + 1 + state.genesis.masks))
+            for message in messages:
+                self.keep(message, state)
+            return tuple(Post(peers, message, signing) for message in messages)
+        return ()
+
+    def _signed(self, notice: Notice, turns: Iterable[int]) -> Sequence[NoticeMessage]:
+        """A notice for some slots, but for those in which this hospital asks for something else."""
+        seals = ((turn, self._mine.signer.sign_notice(turn, notice)) for turn in turns)
+        return [NoticeMessage(turn, notice, seal) for turn, seal in seals if seal is not None]
+
+    def keep(self, message: NoticeMessage, state: ChainState) -> None:
+        """Keep what somebody asks for until its slot: of each author one notice of each kind.
+
+        The key that counts is the one that its author has in that slot. The blocks until then may
+        change it, so nothing is refused for its signature here; but what is not signed with the key
+        that is known by now gives way to whatever comes later, so that no forgery keeps a place.
+        """
+        self._asked = {slot: kept for slot, kept in self._asked.items() if slot > state.height}
+        said, author = about(message.notice), message.seal.node
+        known = state.members.nodes.keys() | self._told_keys.keys()
+        # Reviews are asked for one member after the other, by who may be a block ahead.
+        near = 0 < message.turn - state.height <= AHEAD + len(known)
+        if said is None or not near or not {author, said[1]} <= known:
+            return
+        if self._is_unheard(message.notice):
+            return
+        kept = self._asked.setdefault(message.turn, {})
+        held = kept.get((author, said))
+        if held is None or not self._is_signed(held, state):
+            kept[author, said] = message
+
+    def next_motion(self, state: ChainState) -> Motion | None:
+        """What somebody has asked for in the slot that opens; reviews of data come last."""
+        sound = [
+            each
+            for each in self._asked.get(state.height + 1, {}).values()
+            if self._is_open(each, state) and self._is_signed(each, state)
+        ]
+        for each in sound:
+            if not isinstance(each.notice, QualityNotice):
+                return each.notice, b"", (each.seal,)
+        return reviewed(sound, state)
+
+    def _is_signed(self, message: NoticeMessage, state: ChainState) -> bool:
+        """Whether its author signed it with the key that it has in the slot after a chain."""
+        seals = (message.seal,)
+        try:
+            self._verifier.check_notice(message.notice, message.turn, seals, state.members)
+        except SignatureError:
+            return False
+        return True
+
+    def _is_open(self, message: NoticeMessage, state: ChainState) -> bool:
+        """Whether it is possible now, and was not asked for before its author knew a decision."""
+        said = about(message.notice)
+        return said is not None and message.turn > self._decided.get(said, -AHEAD) + AHEAD
+
+    def judge(self, slot: int, name: Digest, core: Core, state: ChainState) -> Validated:
+        """This hospital's verdict on what another asks for."""
+        notice = core.body
+        reason = refusal_of_change(state, core)
+        if isinstance(notice, RollBackNotice) and not self._past.is_loss_after(notice, state):
+            reason = NO_LOSS
+        if self._is_unheard(notice):
+            reason = reason or UNHEARD
+        if isinstance(notice, Notice) and about(notice) in self._opposed:
+            reason = reason or OPPOSED
+        return Validated(slot, name, not reason, reason or REASON_SOUND, ())
+
+    def _notice(self, asked: planned.Notice, state: ChainState) -> Notice | None:
+        """What a hospital says when its scenario has it ask for something; None if not yet."""
+        node, reason, signer = self._node, asked.reason, self._mine.signer
+        match asked:
+            case planned.Join():
+                keys = Member(node, signer.key, self._mine.cosigner.key)
+                notice = membership(Action.JOIN, node, reason, keys, _trust_after(asked, state))
+                return replace(notice, remaining=self._mine.learner.train_count)
+            case planned.Rotate():
+                keys = Member(node, signer.next_key, self._mine.cosigner.key)
+                return membership(Action.ROTATE, node, reason, keys)
+            case planned.Replace():
+                keys = Member(node, signer.key, self._mine.cosigner.key)
+                return membership(Action.REPLACE, node, reason, keys)
+            case planned.Leave() | planned.Trust():
+                action = Action(asked.kind)
+                return membership(action, node, reason, None, _trust_after(asked, state))
+            case planned.Return():
+                found = node in state.quarantined
+                return membership(Action.RETURN, node, reason) if found else None
+            case planned.Withdraw(fraction_ppm=fraction):
+                count, subject = self._mine.learner.without(fraction)
+                if count == 0:
+                    return None  # who has nothing to learn from leaves
+                notice = MembershipNotice(Action.WITHDRAW, node, subject, reason)
+                return replace(notice, remaining=count)
+            case planned.RollBack():
+                good = self._past.last_good(state)
+                if good is None:
+                    return None
+                return RollBackNotice(node, good.height, good.model.tensors, reason)
+            case planned.Opinion():
+                # All experts mean the model that was in force when they were asked.
+                if asked.from_round not in self._opinions:
+                    self._opinions[asked.from_round] = self._opinion(asked, state)
+                return self._opinions[asked.from_round]
+
+    def _opinion(self, asked: planned.Opinion, state: ChainState) -> OpinionNotice:
+        rating = self._past.rating() if asked.rating_ppm is None else asked.rating_ppm
+        text = sha256(asked.reason.encode())
+        return OpinionNotice(self._node, state.model.tensors, rating, text)
+
+
+def _trust_after(asked: planned.Changing, state: ChainState) -> planned.QuorumSets | None:
+    """Whom the members trust after a change, where it says that: of others what they did before."""
+    if not asked.quorum_sets:
+        return None
+    members, before = sorted(_members_after(asked, state)), state.members.quorum_sets
+    kept = {each: before[each] for each in members if each in before}
+    return kept | quorum_sets_of(asked.quorum_sets, members)
+
+
+def _members_after(asked: planned.Changing, state: ChainState) -> Iterator[NodeId]:
+    yield from (each for each in state.members.nodes if each != asked.hospital)
+    if not isinstance(asked, planned.Leave):
+        yield asked.hospital

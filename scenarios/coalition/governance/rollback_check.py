@@ -1,0 +1,42 @@
+"""How a hospital judges accepted models again: on its own data, and as strictly as it can."""
+
+from itertools import pairwise
+
+from tclearn.ledger.format.notice import RollBackNotice
+from tclearn.ledger.models import AcceptedModel
+from tclearn.ledger.state import ChainState
+
+from ..state.incarnation import Incarnation
+
+
+class RollbackCheck:
+    """Finds the first model in use that this hospital would not have accepted."""
+
+    def __init__(self, mine: Incarnation) -> None:
+        self._mine = mine
+        self._is_loss: dict[tuple[int, int], bool] = {}
+
+    def rating(self) -> int:
+        """The score of the model in force on this hospital's own L, in millionths."""
+        return self._mine.learner.local_score(self._mine.replica.model)
+
+    def last_good(self, state: ChainState) -> AcceptedModel | None:
+        """The model before the first bad one; None where none is bad."""
+        pairs = pairwise(state.models)
+        return next((before for before, after in pairs if self._lost(before, after)), None)
+
+    def is_loss_after(self, notice: RollBackNotice, state: ChainState) -> bool:
+        """Whether the model that followed the one of a notice was bad."""
+        pairs = pairwise(state.models)
+        return any(
+            before.height == notice.height and self._lost(before, after) for before, after in pairs
+        )
+
+    def _lost(self, before: AcceptedModel, after: AcceptedModel) -> bool:
+        name = before.height, after.height
+        if name not in self._is_loss:
+            file_of = self._mine.replica.file_of
+            files = file_of(before.model), file_of(after.model)
+            best = before.best_score if before.height else None
+            self._is_loss[name] = self._mine.learner.is_loss(*files, best)
+        return self._is_loss[name]

@@ -1,0 +1,1 @@
+"""The hospital itself: opens slots, handles messages, validates and appends blocks."""

@@ -1,0 +1,1 @@
+"""A hospital's learning: training, norm proofs, privacy noise and validation."""

@@ -1,0 +1,99 @@
+"""How one hospital judges candidates, and what each of them changes for the next."""
+
+from dataclasses import dataclass, replace
+
+from tclearn.fl.candidate import ModelClaim
+from tclearn.fl.cohort import Samples
+from tclearn.fl.model import from_bytes
+from tclearn.fl.validate import (
+    AcceptanceThreshold,
+    Measured,
+    Reason,
+    Validation,
+    after_candidate,
+    evaluate,
+    judge,
+)
+
+from .plan import TrainingPlan
+
+FIRST_BAR = AcceptanceThreshold(0, 0)
+"""The bar before a model was accepted: any sound candidate may be the first."""
+
+
+@dataclass(frozen=True, slots=True)
+class Judge:
+    """How one hospital judges candidates; an audit that judges again asks the same judge."""
+
+    plan: TrainingPlan
+    """What a candidate is to be good at, and how good."""
+    local_set: Samples
+    """The hospital's own L."""
+
+    def validate(self, file: bytes, claimed: ModelClaim, bar: AcceptanceThreshold) -> Validation:
+        """Judge a candidate on G, then on L, against a bar."""
+        return self.judge(self.plan.measure(file, claimed), bar)
+
+    def judge(self, measured: Measured | Validation, bar: AcceptanceThreshold) -> Validation:
+        """Judge what was measured on G, then on L, against a bar."""
+        plan = self.plan
+        found = judge(
+            plan.model, measured, bar, plan.thresholds, self.local_set, checks=plan.checks
+        )
+        if found.accept and isinstance(measured, Measured):
+            for check in plan.own_checks:
+                if not check(plan.model, measured.weights, bar.model, self.local_set):
+                    return Validation(Reason.OWN_CHECK, found.scores)
+        return found
+
+    def bar_after(
+        self, bar: AcceptanceThreshold, file: bytes, best_score: int | None
+    ) -> AcceptanceThreshold:
+        """The bar while a model is in force; see `Learner.stand`.
+
+        Args:
+            bar: The bar before, for what candidates were like.
+            file: The model.
+            best_score: The best score on G of the models in use.
+        """
+        first = replace(FIRST_BAR, changes=bar.changes)
+        if best_score is None:
+            return first
+        found = evaluate(
+            self.plan.model,
+            from_bytes(self.plan.model, file),
+            self.plan.global_set,
+            self.plan.thresholds.score,
+        )
+        return replace(self.raised(first, file, found), best_global_ppm=best_score)
+
+    def raised(
+        self,
+        bar: AcceptanceThreshold,
+        file: bytes,
+        global_score: int,
+        local_score: int | None = None,
+    ) -> AcceptanceThreshold:
+        """The bar after the coalition has accepted this model.
+
+        Args:
+            bar: The bar before.
+            file: The model.
+            global_score: Its score on G, in millionths.
+            local_score: That on L, where it is known already.
+
+        Raises:
+            WeightsError: The file does not hold the plan's model.
+        """
+        plan = self.plan
+        if local_score is None:
+            weights = from_bytes(plan.model, file)
+            local_score = evaluate(plan.model, weights, self.local_set, plan.thresholds.score)
+        best = max(bar.best_global_ppm, global_score)
+        return AcceptanceThreshold(best, local_score, global_score, file, bar.changes)
+
+    def tried(self, bar: AcceptanceThreshold, file: bytes) -> AcceptanceThreshold:
+        """The bar after a candidate was put to the vote, whatever became of it."""
+        plan = self.plan
+        sets = plan.global_set, self.local_set
+        return after_candidate(plan.model, plan.thresholds, bar, file, *sets)

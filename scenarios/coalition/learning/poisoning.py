@@ -1,0 +1,154 @@
+"""From the faults of a scenario file to what poisoning hospitals do."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.attack import Attack, Target
+from tclearn.fl.cohort import Cohort
+
+from ...errors import MisfitError
+from ...scenario.checks import Path, known_as
+from ...scenario.faults import (
+    ALittle,
+    Backdoor,
+    Fault,
+    Gaussian,
+    InnerProduct,
+    LabelFlip,
+    Mimic,
+    MinMax,
+    MissedClass,
+    NotANumber,
+    OwnAttack,
+    Poison,
+    Scaling,
+    Scanner,
+    SignFlip,
+    Within,
+)
+from ...scenario.scenario import Scenario
+from .own_learning import attacks_of
+
+
+@dataclass(frozen=True, slots=True)
+class Poisoning:
+    """When a hospital attacks, and how."""
+
+    attack: Attack
+    """What it does."""
+    first_round: int
+    """The first round in which it does."""
+    last_round: int | None
+    """The last; None to the end of the run."""
+    forges: bool = False
+    """Whether it does not keep to the bound of norms, and hands in a proof that proves nothing."""
+    claims: int = 1
+    """How many times the rows that it has it says to have learned from."""
+
+    grows: bool = False
+    """Whether its strength grows by as much in every round."""
+
+    def active(self, slot: int) -> bool:
+        """Whether it attacks in this round."""
+        return self.first_round <= slot and (self.last_round is None or slot <= self.last_round)
+
+    def attack_in(self, slot: int) -> Attack:
+        """What it does in a round in which it attacks."""
+        if not self.grows:
+            return self.attack
+        return replace(self.attack, strength=self.attack.strength * (slot - self.first_round + 1))
+
+
+_MILLION = 1_000_000
+
+
+def in_slots(scenario: Scenario) -> Scenario:
+    """Say of faults in which slots they happen: hidden updates take two, and new keys one."""
+    if not scenario.makes_keys:
+        return scenario
+    faults: list[Fault] = []
+    for fault in scenario.faults:
+        first, last = (getattr(fault, name, None) for name in ("from_round", "until_round"))
+        changes = {} if first is None else {"from_round": _first_slot(scenario, first)}
+        changes |= {} if last is None else {"until_round": _first_slot(scenario, last + 1) - 1}
+        faults.append(fault.model_copy(update=changes))
+    return scenario.model_copy(update={"faults": tuple(faults)})
+
+
+def _first_slot(scenario: Scenario, number: int) -> int:
+    """The first slot of a round, that for its keys included, if nothing else takes any."""
+    section, before = scenario.protection, number - 1
+    epochs = 0 if section is None else -(-before // section.rekey_every)
+    return before * (2 if scenario.hides_updates else 1) + epochs + 1
+
+
+def poisonings_of(
+    faults: Sequence[Fault], cohort: Cohort
+) -> Mapping[NodeId, tuple[Poisoning, ...]]:
+    """What each poisoning hospital does, and when.
+
+    Raises:
+        MisfitError: An attack names a class or a feature that the data do not have.
+    """
+    found: dict[NodeId, tuple[Poisoning, ...]] = {}
+    for index, fault in enumerate(faults):
+        if isinstance(fault, Poison):
+            attacks = _attacks(fault, cohort, ("faults", index))
+            how = fault.from_round, fault.until_round, fault.forges, fault.claims
+            grows = isinstance(fault, Scanner)
+            made = [Poisoning(each, *how, grows) for each in attacks]
+            found[fault.hospital] = (*found.get(fault.hospital, ()), *made)
+    return found
+
+
+def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
+    match fault:
+        case LabelFlip():
+            return (Attack("label-flip", fault.fraction_ppm / _MILLION),)
+        case MissedClass():
+            target = Target(
+                _number(fault.called, cohort.class_names, "class", (*path, "called")),
+                _number(fault.missed, cohort.class_names, "class", (*path, "missed")),
+            )
+            return (Attack("missed-class", fault.fraction_ppm / _MILLION, target),)
+        case Backdoor():
+            trigger = tuple(
+                (_number(name, cohort.feature_names, "feature", (*path, "trigger", name)), value)
+                for name, value in fault.trigger.items()
+            )
+            called = _number(fault.called, cohort.class_names, "class", (*path, "called"))
+            hidden = Attack(
+                "backdoor", fault.fraction_ppm / _MILLION, Target(called, None, trigger)
+            )
+            return (hidden, Attack("scaling", fault.factor)) if fault.factor != 1 else (hidden,)
+        case Scanner():
+            return (Attack("scanner", fault.noise),)
+        case SignFlip():
+            return (Attack("sign-flip", fault.factor),)
+        case Scaling():
+            return (Attack("scaling", fault.factor),)
+        case Gaussian():
+            return (Attack("gaussian", fault.sigma),)
+        case NotANumber():
+            return (Attack("nan"),)
+        case Mimic():
+            return (Attack("mimic"),)
+        case ALittle():
+            return (Attack("a-little", fault.deviations),)
+        case InnerProduct():
+            return (Attack("inner-product", fault.factor),)
+        case MinMax():
+            return (Attack("min-max"),)
+        case OwnAttack(file=name):
+            return attacks_of(name)
+        case Within():
+            return (Attack("within"),)
+        case _:
+            raise AssertionError(fault)
+
+
+def _number(name: str, known: Sequence[str], what: str, path: Path) -> int:
+    if name not in known:
+        raise MisfitError(path, f"the data have no {what} '{name}'; {known_as(name, known)}")
+    return known.index(name)

@@ -1,0 +1,101 @@
+"""What was handed in: every update, with what only its maker knows of it, and what became of it.
+
+An observer keeps this. No hospital asks it, and nothing of it is in a message, a trace or a ledger.
+"""
+
+from dataclasses import dataclass, field
+from enum import StrEnum, unique
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.collection import CollectionCandidate
+
+
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """How an update came about."""
+
+    norm: float
+    """Euclidean norm of what training and attack made; NaN where an entry is NaN."""
+    sent_norm: float
+    """Of what was handed in: where norms are proven, after clipping and rounding to integers."""
+    over_bound: bool
+    """Whether it was longer than the bound of norms; then it was clipped, unless it is forged."""
+    poisoned: bool
+    """Whether its maker attacked."""
+    forged: bool
+    """Whether its maker did not keep to the bound of norms."""
+    integers: NDArray[np.int64] | None = field(default=None, repr=False, compare=False)
+    """The same in integers, int64[n_params], where norms are proven; no table keeps it."""
+
+
+@unique
+class UpdateOutcome(StrEnum):
+    """What became of an update."""
+
+    ACCEPTED = "accepted"
+    """Part of a model that was accepted."""
+    REJECTED = "rejected"
+    """Part of a candidate that was rejected."""
+    LEFT_OUT = "left-out"
+    """In no recorded candidate: refused, late or lost."""
+
+
+@dataclass(frozen=True, slots=True)
+class UpdateRow:
+    """One update."""
+
+    slot: int
+    """The round."""
+    instance: str
+    """Who made it."""
+    origin: Origin
+    """How it came about."""
+    refused_by: tuple[str, ...]
+    """Who found that its proof proves nothing."""
+    fate: UpdateOutcome
+    """What became of it."""
+
+
+class UpdateLog:
+    """Keeps what is handed in while a run goes on."""
+
+    def __init__(self) -> None:
+        self._made: dict[tuple[int, str], tuple[UpdateEntry, Origin]] = {}
+        self._refused: dict[tuple[int, UpdateEntry], set[str]] = {}
+        self._fates: dict[tuple[int, UpdateEntry], UpdateOutcome] = {}
+        self._collected = 0  # the slot of the last collection, in which its updates were handed in
+
+    def handed_in(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
+        """Keep an update; one that is made again after a crash takes the place of the first."""
+        self._made[slot, instance] = entry, origin
+
+    def refused(self, instance: str, slot: int, entry: UpdateEntry) -> None:
+        """Keep who found that a proof proves nothing."""
+        self._refused.setdefault((slot, entry), set()).add(instance)
+
+    def recorded(self, block: Block) -> None:
+        """Keep what became of the updates in the candidate of a block."""
+        body, accepted = block.core.body, block.core.type is RecordType.ACCEPTED
+        if isinstance(body, CollectionCandidate):
+            self._collected = block.core.slot
+        if isinstance(body, ModelCandidate):
+            fate = UpdateOutcome.ACCEPTED if accepted else UpdateOutcome.REJECTED
+            slot = block.core.slot if body.collection is None else self._collected
+            self._fates.update(((slot, entry), fate) for entry in body.updates)
+
+    def rows(self) -> tuple[UpdateRow, ...]:
+        """One row per update, by round and name."""
+        return tuple(
+            UpdateRow(
+                slot,
+                instance,
+                origin,
+                tuple(sorted(self._refused.get((slot, entry), ()))),
+                self._fates.get((slot, entry), UpdateOutcome.LEFT_OUT),
+            )
+            for (slot, instance), (entry, origin) in sorted(self._made.items())
+        )

@@ -1,0 +1,1 @@
+"""Observes a run from outside the hospitals: invariants, result rows, traffic, stalls."""

@@ -1,0 +1,112 @@
+"""Collects the rows of the result tables during a run."""
+
+from collections.abc import Callable, Mapping, Sequence
+
+from tclearn.consensus.statements import Statement, Verdict
+from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.notice import Action, MembershipNotice, Notice, summary
+
+from ..learning.update_log import UpdateLog
+from ..outcome import RoundRow, VerdictRow
+
+
+class Recorder:
+    """Keeps the rows of a run while it goes on."""
+
+    def __init__(
+        self, loss_of: Callable[[ModelCandidate], float | None], member_count: int
+    ) -> None:
+        """Begin with no rows.
+
+        Args:
+            loss_of: Measures a candidate on G, once, as an observer: no hospital sees it.
+            member_count: Founders of the coalition.
+        """
+        self._member_count = member_count
+        self._loss_of = loss_of
+        self.rounds: dict[int, RoundRow] = {}
+        """By height, as first recorded."""
+        self.verdicts: list[VerdictRow] = []
+        """In the order given."""
+        self.updates = UpdateLog()
+        """What was handed in."""
+        self._lies: dict[str, set[str]] = {}
+        self._suspicions: dict[str, set[str]] = {}
+
+    def said(self, instance: str, statement: Statement, time_us: int) -> None:
+        """Keep a verdict."""
+        match statement:
+            case Verdict():
+                scores = dict(statement.scores)
+                row = VerdictRow(
+                    statement.slot,
+                    instance,
+                    statement.accept,
+                    statement.reason,
+                    scores.get("global"),
+                    scores.get("local"),
+                    time_us,
+                )
+                self.verdicts.append(row)
+            case _:
+                pass  # stands in the round's row, or nowhere
+
+    def appended(self, block: Block, time_us: int) -> RoundRow | None:
+        """Keep a block; its row, if it is the first at its height."""
+        height = block.core.height
+        if height in self.rounds:
+            return None
+        body = block.core.body
+        loss = self._loss_of(body) if isinstance(body, ModelCandidate) else None
+        self.updates.recorded(block)
+        self.rounds[height] = row = _round_row(block, loss, time_us, self._member_count)
+        if block.core.type is RecordType.MEMBERSHIP and isinstance(body, MembershipNotice):
+            self._member_count += _MORE.get(body.action, 0)
+        return row
+
+    def accuse(self, node: str, lie: str) -> None:
+        """Keep a lie, whoever and however many have heard it."""
+        self._lies.setdefault(node, set()).add(lie)
+
+    def suspect(self, nodes: Sequence[str], instance: str) -> None:
+        """Keep that an instance suspects one of some nodes."""
+        self._suspicions.setdefault(" or ".join(nodes), set()).add(instance)
+
+    @property
+    def suspected(self) -> Mapping[str, tuple[str, ...]]:
+        """Who is suspected by whom, sorted: one node, or one of several."""
+        return {nodes: tuple(sorted(by)) for nodes, by in sorted(self._suspicions.items())}
+
+    @property
+    def accused(self) -> Mapping[str, int]:
+        """How many lies were found, by node, sorted."""
+        return {node: len(lies) for node, lies in sorted(self._lies.items())}
+
+
+_MORE = {Action.JOIN: 1, Action.LEAVE: -1}
+
+
+def _round_row(block: Block, loss: float | None, time_us: int, member_count: int) -> RoundRow:
+    body = block.core.body
+    model = body if isinstance(body, ModelCandidate) else None
+    summed = body if isinstance(body, ModelCandidate | CollectionCandidate) else None
+    reasons: dict[str, int] = {}
+    for verdict in block.seal.verdicts:
+        if not verdict.accept:
+            reasons[verdict.reason] = reasons.get(verdict.reason, 0) + 1
+    return RoundRow(
+        block.core.height,
+        block.core.type,
+        block.core.proposer or "",
+        () if summed is None else tuple(entry.author for entry in summed.updates),
+        None if model is None else model.global_score,
+        loss,
+        sum(verdict.accept for verdict in block.seal.verdicts),
+        dict(sorted(reasons.items())),
+        len(block.seal.votes),
+        time_us,
+        summary(body) if isinstance(body, Notice) else "",
+        member_count,
+    )

@@ -1,0 +1,118 @@
+"""What is seen of hospitals from outside: rows of tables, checks of invariants, progress."""
+
+from collections.abc import Callable, Set
+from dataclasses import dataclass, replace
+
+from tclearn.consensus.statements import Statement, kind_of
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.evidence.files import Opening
+from tclearn.ledger.evidence.judgement import (
+    Equivocation,
+    Evidence,
+    FalseCount,
+    FalseProof,
+    ForkEvidence,
+)
+from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.format.candidate import UpdateEntry
+
+from ...runtime.clock import Clock
+from ...runtime.directory import RunStore
+from ...scenario.faults import hospital_of
+from ..learning.update_log import Origin
+from ..outcome import RoundRow
+from ..state.shared import RunSegment
+from .checker import InvariantChecker
+from .recorder import Recorder
+from .secrecy import SecrecyChecker
+from .stall import StallDetector
+
+Progress = Callable[[RoundRow], None]
+"""Called when a height is recorded for the first time."""
+
+
+@dataclass(slots=True)
+class RunMonitor:
+    """Sees what hospitals do: keeps rows, checks invariants, reports progress."""
+
+    clock: Clock
+    stall: StallDetector
+    checker: InvariantChecker
+    recorder: Recorder
+    waiting: set[str]
+    """Correct instances that have not ended; where none is correct, all that have not."""
+    progress: Progress
+    directory: RunStore
+    segment: RunSegment
+    secrecy: SecrecyChecker | None
+    """Where updates are hidden."""
+
+    def begin_again(self, awaited: Set[str]) -> None:
+        """Wait for everybody again, after a barrier."""
+        self.waiting.update(awaited)
+        self.stall.interrupt()
+
+    def corrupted(self, hospital: NodeId) -> None:
+        """An adversary holds a hospital, and nobody waits for it."""
+        self.checker.corrupted(hospital)
+        self.waiting = {each for each in self.waiting if hospital_of(each) != hospital}
+
+    def externalized(self, instance: str, slot: int, value: Digest) -> None:
+        """A node decided."""
+        self.checker.externalized(instance, slot, value, self.clock.now_us)
+
+    def said(self, instance: str, statement: Statement) -> None:
+        """A hospital signed a statement of its own."""
+        self.stall.interrupt()
+        self.checker.said(instance, statement)
+        self.recorder.said(instance, statement, self.clock.now_us)
+
+    def handed_in(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
+        """A hospital signed an update of its own."""
+        self.stall.interrupt()
+        if self.secrecy is not None and origin.integers is not None:
+            self.secrecy.handed_in(slot, entry, origin.integers)
+        self.recorder.updates.handed_in(instance, slot, entry, replace(origin, integers=None))
+
+    def appended(self, instance: str, block: Block, time_us: int) -> None:
+        """A hospital put a block on its replica."""
+        self.stall.interrupt()
+        self.checker.appended(instance, block, time_us)
+        if self.secrecy is not None:
+            self.secrecy.appended(block, time_us)
+        if block.core.type is RecordType.END or block.core.height == self.segment.until:
+            self.waiting.discard(instance)
+        row = self.recorder.appended(block, time_us)
+        if row is not None:
+            self.progress(row)
+
+    def excluded(self, node: NodeId) -> None:
+        """A node said two things that only the protocol's own rule excludes."""
+        self.checker.excluded.add(node)
+
+    def suspected(self, instance: str, nodes: tuple[NodeId, ...]) -> None:
+        """A hospital suspects one of some nodes of what nothing proves: false parts of sums."""
+        self.recorder.suspect(nodes, instance)
+
+    def unopened(self, node: NodeId, slot: int, why: str) -> None:
+        """A hospital finds that the hidden updates of a slot do not open, and why."""
+        if self.secrecy is not None:
+            self.secrecy.unopened(node, slot, why)
+
+    def accused(self, instance: str, evidence: Evidence) -> None:
+        """A hospital holds what convicts a node by its own signature."""
+        conviction = self.checker.accused(instance, evidence, self.clock.now_us)
+        if conviction is None or isinstance(evidence, ForkEvidence):
+            return  # the checker finds forks for itself
+        (culprit,), slot, kind = conviction.culprits, conviction.slot, conviction.misconduct.value
+        if isinstance(evidence, Equivocation):
+            kind = kind_of(evidence.first.statement)
+        elif isinstance(evidence, FalseProof | FalseCount):
+            kind = "proof" if isinstance(evidence, FalseProof) else kind
+            self.recorder.updates.refused(instance, slot, evidence.entry)
+        elif isinstance(evidence, Opening) and self.secrecy is not None:
+            self.secrecy.settled(slot)
+        lie = f"{slot}-{culprit}-{kind}"
+        self.recorder.accuse(culprit, lie)
+        self.directory.keep_evidence(lie, evidence)

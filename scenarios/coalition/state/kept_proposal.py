@@ -1,0 +1,117 @@
+"""A proposal as it stands on the disk of who votes on it: after a crash of all it is still known.
+
+Files that a record will name are kept as blobs, the rest beside what the hospital signed. What is
+read back is checked as if it had just arrived.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Annotated
+
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.encoding import decode, encode
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.block import decode_block, encode_block
+from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.codec import codec
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX
+from tclearn.ledger.format.scalars import Positive
+from tclearn.ledger.format.statement import SIGNED
+from tclearn.ledger.storage.stores import Blobs
+
+from ..wire.messages import Draft, UpdateMessage
+from ..wire.sealing import draft_block
+
+SHOWN_SIZE_MAX = 4 * 1024 * 1024
+"""Bytes of all updates that are kept with a proposal. Without them nobody can judge it any more;
+whoever has judged it can still record it."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Shown:
+    """An update that the leader shows."""
+
+    author: NodeId
+    update: Digest
+    sample_count: Positive
+    signature: bytes
+    delta: Annotated[bytes, range(SHOWN_SIZE_MAX + 1)]
+
+
+@dataclass(frozen=True, slots=True)
+class _Kept:
+    signed: Annotated[Signed[Statement], SIGNED]
+    block: Annotated[bytes, range(1, PAYLOAD_SIZE_MAX + 1)]
+    """The block to be, with the signatures of authors alone."""
+    handed_in: tuple[_Shown, ...] = ()
+
+
+_KEPT = codec(_Kept)
+
+
+def write_proposal(signed: Signed[Statement], draft: Draft) -> bytes:
+    """What is kept of a signed proposal, beside the files of its draft."""
+    shown = draft.handed_in
+    if sum(len(each.delta) for each in shown) > SHOWN_SIZE_MAX:
+        shown = ()
+    updates = tuple(
+        _Shown(
+            author=each.entry.author,
+            update=each.entry.update,
+            sample_count=each.entry.sample_count,
+            signature=each.signature,
+            delta=each.delta,
+        )
+        for each in shown
+    )
+    return encode(_KEPT.write(_Kept(signed, encode_block(draft_block(draft)), updates)))
+
+
+def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draft]:
+    """The signed proposal that `write_proposal` wrote, and its draft.
+
+    Raises:
+        BlobError: When a file of the draft is not there.
+        EncodingError: When the content is damaged.
+        Violation: As well.
+    """
+    kept = _KEPT.read(decode(content))
+    block, _ = decode_block(kept.block)
+    core, seal, candidate = block.core, block.seal, block.core.body
+    if candidate is None or isinstance(candidate, Genesis):
+        raise Violation("BAD_PROPOSAL", "a candidate", core.type.value)
+    if isinstance(candidate, CollectionCandidate):
+        proofs, pledges = (
+            _files(candidate.updates, blobs),
+            [each.update for each in candidate.updates],
+        )
+        masked, hidden = blobs.get(candidate.masked), tuple(map(blobs.get, pledges))
+        return kept.signed, Draft(core, candidate, b"", seal.attestations, proofs, masked, hidden)
+    if not isinstance(candidate, ModelCandidate):
+        file = b"" if seal.exhibit is None else blobs.get(seal.exhibit)
+        return kept.signed, Draft(core, candidate, file, seal.attestations)
+    draft = Draft(
+        core=core,
+        candidate=candidate,
+        file=blobs.get(candidate.model.file),
+        attestations=seal.attestations,
+        proofs=() if candidate.collection else _files(candidate.updates, blobs),
+        total=b"" if candidate.total is None else blobs.get(candidate.total),
+        handed_in=tuple(_message(core.slot, candidate.base, each) for each in kept.handed_in),
+    )
+    return kept.signed, draft
+
+
+def _files(updates: Sequence[UpdateEntry], blobs: Blobs) -> tuple[bytes, ...]:
+    """The proof files of updates."""
+    return tuple(blobs.get(each.proof) for each in updates if each.proof)
+
+
+def _message(slot: int, base: Digest, shown: _Shown) -> UpdateMessage:
+    entry = UpdateEntry(shown.author, shown.update, shown.sample_count)
+    return UpdateMessage(slot, base, entry, shown.delta, shown.signature)

@@ -1,0 +1,117 @@
+"""What the hospitals of a run have agreed on, what they share, and who watches them."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Protocol
+
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.pair import PublicKey
+from tclearn.ledger.evidence.judgement import Evidence
+from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.candidate import UpdateEntry
+
+from ...runtime.barrier import Barrier
+from ...runtime.plan import Plan
+from ...runtime.trace import Hear
+from ...scenario.notices import Notice
+from ..costs import CostProfile
+from ..learning.update_log import Origin
+from ..wire.verifier import Verifier
+
+
+class Observer(Protocol):
+    """Stands outside the hospitals and sees what they do; hospitals never ask it anything."""
+
+    def said(self, instance: str, statement: Statement) -> None:
+        """A hospital signed a statement of its own."""
+
+    def handed_in(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
+        """A hospital signed an update of its own."""
+
+    def appended(self, instance: str, block: Block, time_us: int) -> None:
+        """A hospital put a block on its replica."""
+
+    def accused(self, instance: str, evidence: Evidence) -> None:
+        """A hospital holds what convicts a node by its own signature."""
+
+    def excluded(self, node: NodeId) -> None:
+        """A hospital holds two statements of a node that only the protocol's own rule excludes."""
+
+    def suspected(self, instance: str, nodes: tuple[NodeId, ...]) -> None:
+        """A hospital suspects one of some nodes of what nothing proves: false parts of sums."""
+
+    def unopened(self, node: NodeId, slot: int, why: str) -> None:
+        """A hospital finds that the hidden updates of a slot do not open, and why."""
+
+
+@dataclass(frozen=True, slots=True)
+class Rules:
+    """What all hospitals of a run have agreed on."""
+
+    notices: tuple[Notice, ...]
+    """What hospitals ask for, and who votes against it."""
+    told_keys: Mapping[NodeId, tuple[PublicKey, ...]]
+    """What those who join, or lose their key, will vote with; all were told outside the ledger."""
+    chain_id: Digest
+    """The chain that every signature names."""
+    round_count: int
+    """Rounds of learning; the slot after them decides the end."""
+    scheme: str
+    """``sequential`` or ``fedavg``."""
+    epoch_count: int
+    """Epochs of one training, for its simulated time."""
+    proposal_timeout_us: int
+    """How long a slot waits for its candidate; a leader waits half of it for updates."""
+    checkpoint_every: int
+    """Blocks from one signed head of a log to the next."""
+    pipeline: bool
+    """Whether the training of a round may begin while the one before is decided."""
+    keeps_models: bool
+    """Whether models are for members alone."""
+    costs: CostProfile
+    """What computing takes."""
+    genesis: Block
+    """The first block of every replica."""
+
+
+@dataclass(slots=True)
+class RunSegment:
+    """How far the hospitals of a run go before the next barrier."""
+
+    every: int | None
+    """Blocks from one barrier to the next; None for no barriers."""
+    until: int | None
+    """The height at which all stop."""
+
+    @classmethod
+    def after(cls, barrier: Barrier | None, every: int | None) -> "RunSegment":
+        """The segment after a barrier, or the first one."""
+        begun = 0 if barrier is None else barrier.height
+        return cls(every, None if every is None else begun + every)
+
+    def advance(self) -> None:
+        """Go on to the next barrier."""
+        if self.until is not None and self.every is not None:
+            self.until += self.every
+
+
+@dataclass(frozen=True, slots=True)
+class Shared:
+    """What all hospitals of a run share."""
+
+    rules: Rules
+    """What they have agreed on."""
+    verifier: Verifier
+    """Checks signatures and proofs; what verified once is remembered for all."""
+    observer: Observer
+    """Sees what happens."""
+    now: Callable[[], int]
+    """The simulated time, in microseconds."""
+    hear: Hear
+    """Told of lines of the trace."""
+    segment: RunSegment
+    """How far all go before they begin again."""
+    plan: Plan
+    """What is known of the run from outside: only whether they repeat themselves depends on it."""

@@ -1,0 +1,1 @@
+"""How the updates of a round become a candidate: in plaintext, masked or encrypted."""

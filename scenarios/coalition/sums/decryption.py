@@ -1,0 +1,234 @@
+"""How an encrypted sum is opened: by its leader, and by holders of the joint key.
+
+Every holder checks who signed the encrypted updates, adds them up itself, and gives its part of the
+decryption. What comes out opens the sum of the commitments, or the leader asks other holders, up to
+three times. Parts are flooded with noise, so that nobody can say which of them is false; but who
+takes part whenever a sum does not open, and not when it does, is suspected.
+
+Source: docs/secure-aggregation.md.
+"""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
+from functools import lru_cache
+
+from tclearn.crypto.digest import Digest, digest, sha256
+from tclearn.crypto.errors import HomomorphicError
+from tclearn.crypto.homomorphic import bfv, threshold
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.masking import payload_count
+from tclearn.crypto.norm_proof import encode_payload
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.norm import NormRule, check_total, decode_proof_file, params_of
+from tclearn.ledger.state import ChainState
+
+from ..wire.contribution import Contribution
+from ..wire.joint_key import ATTEMPTS_MAX, Residues, SumKeys, packing_of, read_encrypted
+from ..wire.sum_messages import SumRequest, SumTerm, sum_name
+
+
+@dataclass(frozen=True, slots=True)
+class EncryptedSum:
+    """Encrypted updates, added up."""
+
+    name: Digest
+    """What tells it from others."""
+    payloads: tuple[Digest, ...]
+    """The digests of the ciphertexts."""
+    total: Residues = field(repr=False)
+    """The sum of the ciphertexts."""
+
+
+@lru_cache(maxsize=1)  # a request is the same object at every hospital of a run
+def added_up(rule: NormRule, terms: tuple[SumTerm, ...]) -> EncryptedSum:
+    """Add up encrypted updates.
+
+    Raises:
+        Violation: ``BAD_PAYLOAD``: one of them is none.
+    """
+    payloads = tuple(sha256(each.payload) for each in terms)
+    name = sum_name([(each.author, found) for each, found in zip(terms, payloads, strict=True)])
+    total = bfv.added([read_encrypted(rule, each.author, each.payload) for each in terms])
+    return EncryptedSum(name, payloads, total)
+
+
+def check_may_open(request: SumRequest, state: ChainState, keys: SumKeys) -> None:
+    """Check that a sum is of the updates of enough hospitals.
+
+    Args:
+        request: What a leader asks for.
+        state: Our chain.
+        keys: Of the hospital that is asked.
+
+    Raises:
+        Violation: ``BAD_AUTHOR``.
+    """
+    authors = [each.author for each in request.terms]
+    if authors != sorted(set(authors) - state.excluded):
+        raise Violation("BAD_AUTHOR", "one update of each author, sorted", ", ".join(authors))
+    if len(authors) < keys.quorum:
+        expected = f"updates of {keys.quorum} hospitals or more"
+        raise Violation("BAD_AUTHOR", expected, ", ".join(authors) or "none")
+
+
+def partial_of(rule: NormRule, request: SumRequest, found: EncryptedSum, keys: SumKeys) -> bytes:
+    """Return a holder's part of the decryption of a sum that it has added up itself.
+
+    Raises:
+        Violation: ``BAD_PAYLOAD``: it is not asked to.
+    """
+    who = request.responders
+    if keys.share is None or keys.node not in who or request.attempt >= ATTEMPTS_MAX:
+        raise Violation("BAD_PAYLOAD", f"a question to {', '.join(who)}", keys.node)
+    numbers = [keys.holders.index(each) + 1 for each in who if each in keys.holders]
+    # The same for the same question: whoever asks again after a crash learns nothing new.
+    seed = digest("tclearn/sum-flooding/v1", [keys.seed, request.slot, found.name, list(who)])
+    exponent = threshold.flooding_exponent(packing_of(rule), len(keys.holders))
+    try:
+        part = threshold.partial_decryption(
+            found.total, keys.share, numbers, exponent, found.name, seed
+        )
+    except HomomorphicError as error:
+        raise Violation("BAD_PAYLOAD", "a sum to open", str(error)) from None
+    return bfv.write(part)
+
+
+def responders_of(
+    keys: SumKeys,
+    present: Collection[NodeId],
+    slot: int,
+    tried: Sequence[tuple[NodeId, ...]],
+    last: Collection[NodeId],
+) -> tuple[NodeId, ...]:
+    """Choose the holders that open a sum; nobody where no others are left, or three sets failed.
+
+    The leader trusts itself, and takes others in turn, first those who were asked least often.
+    A single holder opens all sums, whether it is there or not.
+
+    Args:
+        keys: Of the leader.
+        present: Who has shown that it is there.
+        slot: The slot.
+        tried: Who was asked before.
+        last: Those who are asked only if it takes them.
+    """
+    if len(keys.holders) == 1:
+        return () if tried else keys.holders
+    others = [each for each in keys.holders if each in present and each != keys.node]
+    if len(others) + 1 < keys.needed or len(tried) >= ATTEMPTS_MAX:
+        return ()
+    first = slot % max(1, len(others))
+    turn = others[first:] + others[:first]
+    turn.sort(key=lambda each: (sum(each in before for before in tried), each in last))
+    chosen = tuple(sorted([keys.node, *turn[: keys.needed - 1]]))
+    return () if chosen in tried else chosen
+
+
+@dataclass(slots=True)
+class _Attempt:
+    """One set of holders that were asked."""
+
+    responders: tuple[NodeId, ...]
+    partials: dict[NodeId, Residues] = field(default_factory=dict)
+    total: bytes = b""
+    """What came out, right or wrong; empty as long as a part is missing."""
+    opens: bool = False
+    """Whether that opens the commitments."""
+
+
+class SumOpening:
+    """What a leader holds while a sum is opened."""
+
+    def __init__(
+        self,
+        rule: NormRule,
+        slot: int,
+        keys: SumKeys,
+        parts: Sequence[Contribution],
+        tried: Sequence[tuple[NodeId, ...]] = (),
+    ) -> None:
+        """Add up encrypted updates.
+
+        Args:
+            rule: Of their proofs.
+            slot: The open slot.
+            keys: Of the leader.
+            parts: What was handed in, sorted by author.
+            tried: Who was asked before a crash, each time.
+        """
+        self.slot = slot
+        """The slot."""
+        self.parts = tuple(parts)
+        """What is in the sum."""
+        self.terms = tuple(
+            SumTerm(each.entry.author, each.entry.update, each.payload, each.payload_signature)
+            for each in parts
+        )
+        """The same as holders are shown it."""
+        self.sum = added_up(rule, self.terms)
+        """The sum."""
+        self._rule, self._keys = rule, keys
+        self._attempts = [_Attempt(each) for each in tried]
+
+    @property
+    def tried(self) -> tuple[tuple[NodeId, ...], ...]:
+        """Who was asked, each time; the last ones may still answer."""
+        return tuple(each.responders for each in self._attempts)
+
+    @property
+    def missing(self) -> tuple[NodeId, ...]:
+        """Whose part of the last attempt is not here yet."""
+        last = self._attempts[-1]
+        return tuple(each for each in last.responders if each not in last.partials)
+
+    @property
+    def spoilers(self) -> tuple[NodeId, ...]:
+        """Who took part whenever the sum did not open, and not when it did."""
+        whole = [each for each in self._attempts if each.total]
+        wrong = [set(each.responders) for each in whole if not each.opens]
+        right = {self._keys.node}.union(*(each.responders for each in whole if each.opens))
+        return tuple(sorted(set.intersection(*wrong) - right)) if wrong and whole[1:] else ()
+
+    @property
+    def may_be_false(self) -> bool:
+        """Whether the same wrong numbers come out each time: an author may have encrypted them."""
+        totals = {each.total for each in self._attempts if each.total}
+        return len(totals) == 1 and not any(each.opens for each in self._attempts)
+
+    def ask_others(self, last: Collection[NodeId]) -> bool:
+        """Choose who is asked next; False where nobody else can open the sum.
+
+        Args:
+            last: Those who are asked only if it takes them.
+        """
+        present = {part.entry.author for part in self.parts}
+        chosen = responders_of(self._keys, present, self.slot, self.tried, last)
+        if chosen:
+            self._attempts.append(_Attempt(chosen))
+        return bool(chosen)
+
+    def take(self, attempt: int, author: NodeId, partial: bytes) -> bytes | None:
+        """Take in a part of the decryption; once all of an attempt are here, return the total file.
+
+        Raises:
+            Violation: ``BAD_PARTIAL``: it is not one, or nobody asked for it. ``BAD_TOTAL``: with
+                it, the sum does not open the commitments.
+        """
+        asked = self._attempts[attempt] if attempt < len(self._attempts) else _Attempt(())
+        if author not in asked.responders:
+            raise Violation("BAD_PARTIAL", f"one of {', '.join(asked.responders)}", author)
+        count, _, rows, degree = self.sum.total.shape
+        try:
+            asked.partials[author] = bfv.read_residues(partial, (count, rows, degree))
+        except HomomorphicError as error:
+            raise Violation("BAD_PARTIAL", f"the part of {author}", str(error)) from None
+        if asked.total or len(asked.partials) < len(asked.responders):
+            return None
+        params = params_of(self._rule)
+        partials, packing = list(asked.partials.values()), packing_of(self._rule)
+        values = threshold.open_sum(self.sum.total, partials, packing, payload_count(params))
+        asked.total = encode_payload(values.reshape(params.blocks, params.payload, -1))
+        commitments = [decode_proof_file(part.proof).commitment for part in self.parts]
+        check_total(self._rule, commitments, asked.total)
+        asked.opens = True
+        return asked.total

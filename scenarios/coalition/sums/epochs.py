@@ -1,0 +1,143 @@
+"""New keys among the hospitals, before they learn on: cards are exchanged, a leader puts them up.
+
+Source: docs/secure-aggregation.md, epochs.
+"""
+
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.crypto.errors import ChannelError, SignatureError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.epochs import slots_of
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.epoch import EpochCandidate, pair_count
+from tclearn.ledger.hiding.key_exchange import KeyExchange, KeyMessage
+from tclearn.ledger.state import ChainState
+
+from ...runtime.payload import Effect, Effects, Post, Refused, Wait, Work
+from ..state.incarnation import Incarnation
+from ..state.proposing import proposed
+from ..state.shared import Shared
+from ..state.slot import OpenSlot
+
+CARDS: Final = "cards"
+"""The key under which the patience for cards ends, again and again."""
+_TRIES: Final = 8
+"""How often a hospital shows its card while a slot waits for its candidate."""
+
+
+class EpochExchange:
+    """One hospital's part in making the keys of one epoch."""
+
+    def __init__(
+        self,
+        peers: tuple[str, ...],
+        shared: Shared,
+        mine: Incarnation,
+        open_slot: OpenSlot,
+        silent: Collection[NodeId],
+    ) -> None:
+        """Begin with its own card alone.
+
+        Args:
+            peers: The other instances.
+            shared: What all hospitals share.
+            mine: What this one works with.
+            open_slot: The slot in which the keys are to be agreed on.
+            silent: Who did not answer when a sum had to be opened; as the leader this hospital
+                leaves them out.
+        """
+        self._peers, self._shared, self._mine, self._slot = peers, shared, mine, open_slot
+        state, kept = mine.replica.state, mine.kept_keys
+        rule, node = state.genesis.epochs, mine.learner.node
+        if rule is None or kept is None:
+            raise Violation("BAD_EPOCH", "a coalition whose members make keys", "another")
+        self._node = node
+        members = candidates_for_keys(state)
+        self._awaited = members - {node} - set(silent)
+        place = (shared.rules.chain_id, open_slot.slot, slots_of(rule, state.members))
+        self._exchange = KeyExchange(node, *place, members, kept.secret)
+        self._shown = (False, False)
+        self._tries = 0
+
+    def begin(self) -> Effects:
+        """Show what others seal their part to."""
+        return (*self._show(), self._patience())
+
+    def handle(self, message: KeyMessage) -> Effects:
+        """Take in another's card; show more once there is more to show."""
+        card, members = message.card, self._mine.replica.state.members
+        try:
+            self._shared.verifier.check_card(card, message.signature, members)
+            self._exchange.take(card)
+        except (ChannelError, SignatureError, Violation) as error:
+            return (Refused(card.node, str(error)),)
+        ready = (self._exchange.knows(self._awaited), self._exchange.holds(self._awaited))
+        effects: list[Effect] = []
+        if ready != self._shown:
+            self._shown = ready
+            effects += self._show()
+        return (*effects, *self._propose(patient=True))
+
+    def due(self) -> Effects:
+        """Show the card again, for those who missed it; halfway the leader takes who is there."""
+        self._tries += 1
+        if self._slot.proposed or self._tries >= _TRIES:
+            return ()
+        found = self._propose(patient=self._tries < _TRIES // 2)
+        return found or (*self._show(), self._patience())
+
+    def _patience(self) -> Wait:
+        delay_us = self._shared.rules.proposal_timeout_us // _TRIES
+        return Wait(delay_us, CARDS, self._slot.slot)
+
+    def _show(self) -> Effects:
+        """Show the card; what it says that this hospital holds is on the disk before."""
+        kept, costs = self._mine.kept_keys, self._shared.rules.costs
+        card = self._exchange.card()
+        if card.held and kept is not None:
+            kept.keep(self._exchange.received)
+        signature = self._mine.signer.sign_card(card)
+        return (Post(self._peers, KeyMessage(card, signature), {Work.SIGN: costs.sign_us}),)
+
+    def _propose(self, *, patient: bool) -> Effects:
+        """As the leader, put to the vote who holds the same as every other."""
+        open_slot, state = self._slot, self._mine.replica.state
+        if open_slot.leader != self._node or open_slot.proposed:
+            return ()
+        members = self._awaited | {self._node}
+        pairs = [pair for pair in self._exchange.agreeing() if members.issuperset(pair)]
+        if len(pairs) < pair_count(len(members)):
+            if patient:
+                return ()
+            members = _most_agreeing(self._node, pairs)
+        if not greatest_quorum(members, state.members.quorum_sets):
+            return ()
+        number = 1 if state.epoch is None else state.epoch.said.number + 1
+        open_slot.proposed = True
+        candidate = self._exchange.candidate(number, members)
+        return (proposed(open_slot, state, self._shared.now(), self._node, candidate, b""),)
+
+
+def _most_agreeing(node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]]) -> frozenset[NodeId]:
+    """The most members, one of them given, of whom every two hold the same of each other."""
+    import networkx as nx  # heavy, and only asked for where somebody is silent or lies
+
+    graph = nx.Graph(pairs)
+    graph.add_node(node)
+    found, _ = nx.max_weight_clique(graph.subgraph([node, *graph[node]]), weight=None)
+    return frozenset(found)
+
+
+def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
+    """Who may have the keys of the next epoch."""
+    return frozenset(state.members.nodes) - state.convicted
+
+
+def holds(mine: Incarnation, candidate: EpochCandidate) -> bool:
+    """Whether what a leader says of new keys is true as far as this hospital can tell."""
+    kept = mine.kept_keys
+    return kept is not None and (
+        mine.learner.node not in candidate.members or kept.agreed(candidate) is not None
+    )

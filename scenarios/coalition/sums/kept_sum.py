@@ -1,0 +1,108 @@
+"""An encrypted sum as it stands on the disk of the leader that asks for its opening.
+
+The updates are kept as files by their digests, as those of a proposal are (`kept_proposal`), and
+the rest beside what the hospital has opened. After a crash it asks for the same sum again.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.encoding import decode, encode
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.codec import codec
+from tclearn.ledger.format.scalars import Positive
+from tclearn.ledger.storage.stores import Blobs
+
+from ..wire.contribution import Contribution
+
+
+@dataclass(frozen=True, slots=True)
+class _Part:
+    """An encrypted update."""
+
+    author: NodeId
+    update: Digest
+    sample_count: Positive
+    signature: bytes
+    proof: Digest
+    payload: Digest
+    payload_signature: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class _Attempt:
+    """Who was asked."""
+
+    number: int
+    responders: tuple[NodeId, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class _Kept:
+    parts: tuple[_Part, ...]
+    attempts: tuple[_Attempt, ...]
+
+
+_KEPT = codec(_Kept)
+
+
+def write_sum(
+    parts: Sequence[Contribution], tried: Sequence[tuple[NodeId, ...]], blobs: Blobs
+) -> bytes:
+    """What is kept of a sum beside its files, which are put among the others.
+
+    Args:
+        parts: The encrypted updates, sorted by author.
+        tried: The holders that are asked, each time.
+        blobs: The files of the hospital.
+    """
+    kept = tuple(
+        _Part(
+            author=part.entry.author,
+            update=part.entry.update,
+            sample_count=part.entry.sample_count,
+            signature=part.signature,
+            proof=blobs.put(part.proof),
+            payload=blobs.put(part.payload),
+            payload_signature=part.payload_signature,
+        )
+        for part in parts
+    )
+    attempts = tuple(_Attempt(number, each) for number, each in enumerate(tried))
+    return encode(_KEPT.write(_Kept(kept, attempts)))
+
+
+def forget_sum(content: bytes, blobs: Blobs) -> None:
+    """Remove the encrypted updates of a sum that is not needed any more: no record names them."""
+    for each in _KEPT.read(decode(content)).parts:
+        blobs.forget(each.payload)
+
+
+def read_sum(
+    content: bytes, blobs: Blobs
+) -> tuple[Sequence[Contribution], Sequence[tuple[NodeId, ...]]]:
+    """The encrypted updates that `write_sum` wrote, and who was asked to open their sum.
+
+    Raises:
+        BlobError: When a file is not there.
+        EncodingError: When the content is damaged.
+        Violation: As well.
+    """
+    kept = _KEPT.read(decode(content))
+    if not kept.attempts:
+        raise Violation("BAD_SCHEMA", "somebody who was asked", "nobody")
+    parts = [
+        Contribution(
+            None,
+            UpdateEntry(each.author, each.update, each.sample_count, each.proof),
+            each.signature,
+            blobs.get(each.proof),
+            blobs.get(each.payload),
+            payload_signature=each.payload_signature,
+        )
+        for each in kept.parts
+    ]
+    return parts, [each.responders for each in kept.attempts]

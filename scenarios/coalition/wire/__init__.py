@@ -1,0 +1,1 @@
+"""What travels between hospitals: messages, signatures, ciphertexts and blocks."""

@@ -1,0 +1,212 @@
+"""Signs for one hospital, with protection against double signing."""
+
+from collections.abc import Sequence
+
+from tclearn.consensus.statements import Statement, signing_fields
+from tclearn.crypto.digest import Digest, label_bytes, sha256
+from tclearn.crypto.encoding import Value
+from tclearn.crypto.keys.envelope import Signed, preimage, sign_value
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PrivateKey, PublicKey, sign
+from tclearn.ledger.format.attestation import attestations, update_attestation
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
+from tclearn.ledger.format.notice import Notice, QualityNotice
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.hiding.key_exchange import CARD_LABEL, KeyCard, card_fields
+from tclearn.ledger.membership import Membership
+from tclearn.ledger.storage.guards import ConflictError, SignState
+
+from ...errors import SimulationError
+from .sum_messages import (
+    PART_LABEL,
+    REQUEST_LABEL,
+    TERM_LABEL,
+    SumRequest,
+    part_fields,
+    request_fields,
+    term_fields,
+)
+from .verifier import NO_PARENT
+
+_NO_QUORUM_SET = Digest(b"")
+
+
+class Signer:
+    """Signs for one node on one chain; what it says is on the disk before anybody hears it."""
+
+    def __init__(
+        self, node: NodeId, keys: Sequence[PrivateKey], chain_id: Digest, state: SignState
+    ) -> None:
+        """Sign as the first members do.
+
+        Args:
+            node: Whose signatures they are.
+            keys: Its voting keys, in the order in which it uses them.
+            chain_id: The chain that each signature names.
+            state: What it has signed.
+        """
+        self._node = node
+        self._keys = keys
+        self._key = keys[0]
+        self._chain_id = chain_id
+        self._quorum_set = _NO_QUORUM_SET
+        self._state = state
+
+    def follow(self, members: Membership, *, lost: bool) -> None:
+        """Sign from now on with the key and quorum set that the members of a slot know.
+
+        Args:
+            members: Who decides the slot.
+            lost: Whether the first key is lost: the next one takes its place.
+        """
+        known, held = members.nodes.get(self._node), self._keys[1:] if lost else self._keys
+        self._key = next((each for each in held if each.public_key == known), held[0])
+        self._quorum_set = members.digests.get(self._node, _NO_QUORUM_SET)
+
+    @property
+    def key(self) -> PublicKey:
+        """The key in use."""
+        return self._key.public_key
+
+    @property
+    def next_key(self) -> PublicKey:
+        """The key that it would change to; the one in use if it has no other."""
+        later = self._keys[self._keys.index(self._key) + 1 :]
+        return (later[0] if later else self._key).public_key
+
+    def sign_notice(self, slot: int, notice: Notice) -> NodeSeal | None:
+        """Sign what this node says of itself, for one slot; None if it said another thing there.
+
+        Raises:
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        (needed,) = attestations(notice, self._chain_id, slot, NO_PARENT)
+        # Of itself it says one thing in a slot, and one of the data of each other member.
+        kind = f"review {notice.owner}" if isinstance(notice, QualityNotice) else "notice"
+        try:
+            signature = self._release(slot, kind, needed.label, needed.fields)
+        except ConflictError:
+            return None
+        return NodeSeal(self._node, signature)
+
+    def sign(self, statement: Statement) -> Signed[Statement]:
+        """Sign a statement and keep it; saying it again gives the same signature.
+
+        Raises:
+            SimulationError: When it contradicts what this node said before in the slot: a correct
+                node never asks for that, so the protocol or the shell is at fault.
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        label, fields = self._fields(statement)
+        signed = preimage(label, fields)
+        try:
+            signature = self._state.release_statement(
+                statement, signed, lambda: sign(self._key, signed, label_bytes(label))
+            )
+        except ConflictError as error:
+            raise self._conflict(error) from None
+        return Signed(statement, self._node, signature)
+
+    def forswear(self, statement: Statement) -> Signed[Statement]:
+        """Sign a statement as a liar does: nothing is kept, and it may contradict anything."""
+        label, fields = self._fields(statement)
+        return Signed(statement, self._node, sign_value(self._key, label, fields))
+
+    def said(self, slot: int) -> tuple[Signed[Statement], ...]:
+        """What this node signed in a slot, in that order; after a crash, what it said before."""
+        said = self._state.said(slot)
+        return tuple(Signed(statement, self._node, signature) for statement, signature in said)
+
+    def keep_proposal(self, slot: int, proposal: bytes) -> None:
+        """Keep what a slot is about: it is on the disk before the next statement is signed."""
+        self._state.keep_proposal(slot, proposal)
+
+    def proposals(self, slot: int) -> Sequence[bytes]:
+        """What was kept for a slot, in that order."""
+        return self._state.proposals(slot)
+
+    def sign_update(self, slot: int, parent: Digest, base: Digest, entry: UpdateEntry) -> bytes:
+        """Sign a contribution to a round.
+
+        Raises:
+            SimulationError: When this node signed another one in this round.
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        needed = update_attestation(self._chain_id, slot, parent, base, entry)
+        try:
+            return self._release(slot, "update", needed.label, needed.fields)
+        except ConflictError as error:
+            raise self._conflict(error) from None
+
+    def sign_answer(self, slot: int, answer: Answer) -> bytes:
+        """Sign what this node says of its masks in a dispute.
+
+        Raises:
+            SimulationError: When it said something else of them before.
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        try:
+            return self._release(
+                slot, "answer", ANSWER_LABEL, answer_fields(answer, self._chain_id)
+            )
+        except ConflictError as error:
+            raise self._conflict(error) from None
+
+    def sign_card(self, card: KeyCard) -> bytes:
+        """Sign what this node shows of the keys that it makes; nothing of it has to be kept."""
+        return sign_value(self._key, CARD_LABEL, card_fields(card, self._chain_id))
+
+    def sign_payload(self, slot: int, base: Digest, entry: UpdateEntry, payload: bytes) -> bytes:
+        """Sign an encrypted update for those who open the sum.
+
+        Ciphertexts are random, and after a crash there are others of the same update: holders open
+        one sum a slot, whichever it has. So this is not kept.
+        """
+        fields = term_fields(self._chain_id, self._node, slot, base, entry.update, sha256(payload))
+        return sign_value(self._key, TERM_LABEL, fields)
+
+    def sign_request(self, request: SumRequest, name: Digest) -> bytes:
+        """Sign what this node asks others to open; of each attempt one thing.
+
+        Raises:
+            SimulationError: When it asked for something else before.
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        fields = request_fields(self._chain_id, request, name)
+        try:
+            return self._release(request.slot, f"request {request.attempt}", REQUEST_LABEL, fields)
+        except ConflictError as error:
+            raise self._conflict(error) from None
+
+    def sign_part(self, request: SumRequest, name: Digest, partial: bytes) -> bytes | None:
+        """Sign this node's part in opening a sum; None if others were to open it in this attempt.
+
+        Raises:
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        fields = part_fields(self._chain_id, self._node, request, name, sha256(partial))
+        try:
+            return self._release(request.slot, f"part {request.attempt}", PART_LABEL, fields)
+        except ConflictError:
+            return None
+
+    def forget_before(self, slot: int) -> None:
+        """Drop what was said in slots that are on the ledger, and never sign there again."""
+        self._state.forget_before(slot)
+
+    def close(self) -> None:
+        """Release the files."""
+        self._state.close()
+
+    def _release(self, slot: int, kind: str, label: str, fields: Sequence[Value]) -> bytes:
+        signed = preimage(label, fields)
+        return self._state.release(
+            slot, kind, signed, lambda: sign(self._key, signed, label_bytes(label))
+        )
+
+    def _fields(self, statement: Statement) -> tuple[str, list[Value]]:
+        return signing_fields(statement, self._chain_id, self._node, self._quorum_set)
+
+    def _conflict(self, error: ConflictError) -> SimulationError:
+        return SimulationError(f"{self._node} was asked to contradict itself: {error}")

@@ -1,0 +1,216 @@
+"""Verifies the signatures and norm proofs of other hospitals.
+
+Verification is a pure function, so all hospitals of a run share a cache of its successes: the
+program verifies a broadcast once, and each hospital still pays for it in simulated time.
+"""
+
+from collections.abc import Sequence
+
+from tclearn.consensus.statements import Statement, Verdict, signing_fields
+from tclearn.crypto.digest import Digest, label_bytes, sha256
+from tclearn.crypto.encoding import Value
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.keys.envelope import Signed, preimage
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PublicKey, verify
+from tclearn.ledger.authority import attesting_key
+from tclearn.ledger.format.attestation import attestations, update_attestation
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
+from tclearn.ledger.format.norm import NormRule, ProofFile, check_update_proof, decode_proof_file
+from tclearn.ledger.format.notice import Notice
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.format.statement import check_reason, check_recordable
+from tclearn.ledger.hiding.key_exchange import CARD_LABEL, KeyCard, card_fields
+from tclearn.ledger.membership import Membership
+from tclearn.ledger.state import ChainState
+
+from .sum_messages import (
+    PART_LABEL,
+    REQUEST_LABEL,
+    TERM_LABEL,
+    PartialMessage,
+    SumRequest,
+    SumTerm,
+    part_fields,
+    request_fields,
+    term_fields,
+)
+
+_REMEMBERED_MAX = 65_536
+
+NO_PARENT = Digest(b"")
+"""What authors of notices sign does not cover the block before."""
+
+
+def key_of(node: NodeId, members: Membership) -> PublicKey:
+    """What a member votes with.
+
+    Raises:
+        SignatureError: It is none.
+    """
+    key = members.nodes.get(node)
+    if key is None:
+        raise SignatureError(f"expected a node of the coalition, found {node}")
+    return key
+
+
+class Verifier:
+    """Checks what other nodes signed on one chain."""
+
+    def __init__(self, chain_id: Digest) -> None:
+        self._chain_id = chain_id
+        self._sound: dict[int, tuple[Signed[Statement], PublicKey, Digest]] = {}
+        """What `check` passed, and by what: a broadcast is the same object at every receiver."""
+        self._verified: set[tuple[PublicKey, Digest]] = set()
+        self._proven: set[tuple[UpdateEntry, int, Digest, Digest, Digest]] = set()
+
+    def check(self, signed: Signed[Statement], members: Membership) -> None:
+        """Check the signature of a statement, and that a ledger can hold it.
+
+        Args:
+            signed: The statement.
+            members: Who decides its slot.
+
+        Raises:
+            SignatureError: When the signer is not of the coalition or did not sign this.
+            Violation: When it breaks a ledger's limits, or is a verdict without a fitting reason.
+        """
+        node, statement = signed.node, signed.statement
+        key = key_of(node, members)
+        by = (signed, key, members.digests[node])
+        passed = self._sound.get(id(signed))
+        if passed is not None and passed[0] is signed and passed[1:] == by[1:]:
+            return
+        label, fields = signing_fields(statement, self._chain_id, node, members.digests[node])
+        self.check_fields(key, label, fields, signed.signature)
+        check_recordable(statement)
+        if isinstance(statement, Verdict):
+            check_reason(statement)
+        if len(self._sound) >= _REMEMBERED_MAX:
+            self._sound.clear()
+        self._sound[id(signed)] = by
+
+    def check_update(
+        self, state: ChainState, base: Digest, entry: UpdateEntry, signature: bytes
+    ) -> None:
+        """Check the signature of a contribution to the slot after a chain.
+
+        Raises:
+            SignatureError: When the author is no member or did not sign this.
+        """
+        key = key_of(entry.author, state.members)
+        needed = update_attestation(self._chain_id, state.height + 1, state.head, base, entry)
+        self.check_fields(key, needed.label, needed.fields, signature)
+
+    def check_notice(
+        self, notice: Notice, slot: int, seals: Sequence[NodeSeal], members: Membership
+    ) -> None:
+        """Check that the authors of what a notice says have signed it for a slot.
+
+        Raises:
+            SignatureError: Somebody did not, or is no member.
+        """
+        needed = attestations(notice, self._chain_id, slot, NO_PARENT)
+        if [each.node for each in needed] != [seal.node for seal in seals]:
+            names = ", ".join(each.node for each in needed) or "nobody"
+            raise SignatureError(f"expected a notice signed by {names}, found other signers")
+        for each, seal in zip(needed, seals, strict=True):
+            key = attesting_key(notice, each.node, members) or key_of(each.node, members)
+            self.check_fields(key, each.label, each.fields, seal.signature)
+
+    def check_answer(self, answer: Answer, signature: bytes, members: Membership) -> None:
+        """Check the signature of an answer.
+
+        Raises:
+            SignatureError: When its node is no member or did not sign this.
+        """
+        fields = answer_fields(answer, self._chain_id)
+        key = key_of(answer.node, members)
+        self.check_fields(key, ANSWER_LABEL, fields, signature)
+
+    def check_card(self, card: KeyCard, signature: bytes, members: Membership) -> None:
+        """Check the signature of a card.
+
+        Raises:
+            SignatureError: When its node is no member or did not sign this.
+        """
+        key = key_of(card.node, members)
+        self.check_fields(key, CARD_LABEL, card_fields(card, self._chain_id), signature)
+
+    def check_payload(
+        self, slot: int, base: Digest, term: SumTerm, payload: Digest, members: Membership
+    ) -> None:
+        """Check that an author signed its ciphertexts for a slot and the model that it trained.
+
+        Raises:
+            SignatureError: When it is no member or did not sign this.
+        """
+        fields = term_fields(self._chain_id, term.author, slot, base, term.update, payload)
+        self.check_fields(key_of(term.author, members), TERM_LABEL, fields, term.signature)
+
+    def check_request(
+        self, request: SumRequest, name: Digest, payloads: Sequence[Digest], state: ChainState
+    ) -> None:
+        """Check that a leader asks for a sum, and that all updates in it come from our model.
+
+        Raises:
+            SignatureError: Somebody did not, or is no member.
+        """
+        fields = request_fields(self._chain_id, request, name)
+        key, base = key_of(request.author, state.members), state.model.tensors
+        self.check_fields(key, REQUEST_LABEL, fields, request.signature)
+        for term, payload in zip(request.terms, payloads, strict=True):
+            self.check_payload(request.slot, base, term, payload, state.members)
+
+    def check_part(
+        self, message: PartialMessage, request: SumRequest, name: Digest, members: Membership
+    ) -> None:
+        """Check the signature of a part of the opening of a sum.
+
+        Raises:
+            SignatureError: When its author is no member or did not sign this.
+        """
+        author, partial = message.author, sha256(message.partial)
+        fields = part_fields(self._chain_id, author, request, name, partial)
+        self.check_fields(key_of(author, members), PART_LABEL, fields, message.signature)
+
+    def check_proof(
+        self,
+        rule: NormRule,
+        entry: UpdateEntry,
+        slot: int,
+        parent: Digest,
+        base: Digest,
+        content: bytes,
+    ) -> ProofFile:
+        """Check the proof of an update's norm; what verified once is remembered.
+
+        Raises:
+            Violation: ``BAD_PROOF_FILE`` or ``BAD_PROOF``.
+        """
+        key = (entry, slot, parent, base, sha256(content))
+        if key in self._proven:
+            return decode_proof_file(content)
+        file = check_update_proof(rule, entry, slot, parent, base, content)
+        if len(self._proven) >= _REMEMBERED_MAX:
+            self._proven.clear()
+        self._proven.add(key)
+        return file
+
+    def check_fields(
+        self, key: PublicKey, label: str, fields: Sequence[Value], signature: bytes
+    ) -> None:
+        """Check a signature over any fields.
+
+        Raises:
+            SignatureError: The owner of the key did not sign this.
+        """
+        signed = preimage(label, fields)
+        name = key, sha256(sha256(signed) + signature)
+        if name in self._verified:
+            return
+        verify(key, signature, signed, label_bytes(label))
+        if len(self._verified) >= _REMEMBERED_MAX:
+            self._verified.clear()
+        self._verified.add(name)

@@ -1,0 +1,81 @@
+"""The instances of a run: one for each hospital and each twin, with what goes wrong there."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.identity import natural
+
+from ..adversaries import Interposer, interposer_of
+from ..scenario.faults import Crash, Fault, hospital_of
+
+
+@dataclass(frozen=True, slots=True)
+class InstanceConfig:
+    """Where one instance stands, and how it departs from the protocol."""
+
+    instance: str
+    """Its name in the run: the hospital's, or the hospital's with ``/twin``."""
+    peers: tuple[str, ...]
+    """Every instance of another hospital."""
+    interposer: Interposer | None = None
+    """What stands between a liar's node and everybody else."""
+    claimed: tuple[QuorumSet, ...] = ()
+    """The quorum sets that liars claim towards it."""
+    crashes: tuple[tuple[int, int | None], ...] = ()
+    """When it stops and when it runs again, in microseconds; None for never."""
+
+    def is_down(self, now_us: int) -> bool:
+        """Whether it has stopped before a time and does not run yet."""
+        return any(
+            crash_us < now_us and (recover_us is None or recover_us >= now_us)
+            for crash_us, recover_us in self.crashes
+        )
+
+    def turns(self, now_us: int) -> Iterator[tuple[int, bool]]:
+        """Yield when it stops or runs again, from a time on, and whether it runs then."""
+        for crash_us, recover_us in self.crashes:
+            if crash_us >= now_us:
+                yield crash_us, False
+            if recover_us is not None and recover_us >= now_us:
+                yield recover_us, True
+
+
+def configs_of(
+    faults: Sequence[Fault], instances: Iterable[str], seed: int
+) -> tuple[InstanceConfig, ...]:
+    """Configure every instance of a run; a twin shares its hospital's fate.
+
+    Args:
+        faults: What goes wrong; splits expanded.
+        instances: The hospitals and their twins.
+        seed: Of the run.
+    """
+    ordered = sorted(instances, key=natural)
+    of = {instance: hospital_of(instance) for instance in ordered}
+    interposers: dict[str, Interposer] = {}
+    for instance in ordered if faults else ():
+        found = interposer_of(faults, instance, ordered, seed)
+        if found is not None:
+            interposers[instance] = found
+    return tuple(
+        InstanceConfig(
+            instance,
+            tuple(peer for peer in ordered if of[peer] != of[instance]),
+            interposers.get(instance),
+            tuple(_claimed(interposers, instance)) if interposers else (),
+            tuple(
+                (fault.at_us, fault.recover_us)
+                for fault in faults
+                if isinstance(fault, Crash) and fault.hospital == of[instance]
+            ),
+        )
+        for instance in ordered
+    )
+
+
+def _claimed(interposers: dict[str, Interposer], receiver: str) -> Iterable[QuorumSet]:
+    for liar, interposer in interposers.items():
+        claimed = interposer.claims(receiver)
+        if claimed is not None and liar != receiver:
+            yield claimed
