@@ -33,7 +33,7 @@ LINE_SIZE_MAX = 2**20
 class RunResult:
     """What one run left; a table is read when it is first asked for.
 
-    The tables and their columns are described in ``docs/scenarios.md``. Scores are in millionths,
+    The tables and their columns are described in ``docs/outputs.md``. Scores are in millionths,
     times in simulated microseconds, sizes in bytes; a gap is a missing value. Columns that end with
     ``_fraction`` and ``_s`` have the same as fractions and in seconds.
     """

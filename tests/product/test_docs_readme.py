@@ -1,21 +1,22 @@
 """The documents against the program: commands run, links lead somewhere, tables agree.
 
 Console blocks show commands behind ``$`` and their output. Those of tclearn are run in README.md
-and two other pages, the blocks of one section in one folder and in order. Digests, scores,
+and other pages, the blocks of one section in one folder and in order. Digests, scores,
 simulated times and counts depend on the machine and on versions: their form is compared. All else
 is compared word by word.
 
-    python -m tests.product.test_docs_readme        writes the output of today into them
+    python -m tests.product.test_docs_readme [PAGE ...]       renews the outputs that they show
 """
 
+import json
 import re
 import runpy
 import shlex
+import sys
 import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -24,7 +25,13 @@ from tests.places import ROOT
 from tests.product.program import tclearn as program
 
 README = ROOT / "README.md"
-SHOWN = (README, *(ROOT / "docs" / f"{name}.md" for name in ("auditing", "library", "own-code")))
+GUIDES = sorted((ROOT / "docs" / "guides").glob("*.md"))
+"""Pages that a reader follows from top to bottom, in one folder."""
+SHOWN = (
+    README,
+    *GUIDES,
+    *(ROOT / "docs" / f"{name}.md" for name in ("auditing", "library", "own-code")),
+)
 """The documents whose commands are run."""
 DOCUMENTS = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
 COLUMN_COUNT = 100
@@ -69,12 +76,21 @@ def commands(block: str) -> list[Command]:
 def sections(document: Path) -> dict[str, list[Command]]:
     """The commands of a document by section, where some are of tclearn."""
     parts = re.split(r"^##? (.+)$", document.read_text("utf-8"), flags=re.MULTILINE)
+    if document in GUIDES:
+        parts[2:] = ["".join(parts[2::2])]
     named = zip(parts[1::2], parts[2::2], strict=True)
     found = {
         title: [each for block in console_blocks(text) for each in commands(block)]
         for title, text in named
     }
     return {title: lines for title, lines in found.items() if any(map(is_ours, lines))}
+
+
+def write_files(document: Path, folder: Path) -> None:
+    """Save the blocks that have a title, as the document asks its reader to."""
+    blocks = r"^```\w+ title=(\S+)\n(.*?)^```$"
+    for name, content in re.findall(blocks, document.read_text("utf-8"), re.MULTILINE | re.DOTALL):
+        (folder / name).write_text(content, "utf-8")
 
 
 def is_ours(command: Command) -> bool:
@@ -114,6 +130,7 @@ def in_form(lines: list[str]) -> list[str]:
     ("document", "title"), [(page, title) for page in SHOWN for title in sections(page)]
 )
 def test_commands_print_what_the_documents_show(document: Path, title: str, tmp_path: Path) -> None:
+    write_files(document, tmp_path)
     for command, found in outputs(sections(document)[title], tmp_path):
         if command.output:
             assert in_form(command.output) == in_form(found), command.line
@@ -179,62 +196,23 @@ def test_every_file_that_the_architecture_names_exists() -> None:
 # docs/scenarios.md
 
 
-def schema_tables(page: str = "scenarios.md") -> dict[str, dict[str, str]]:
-    """The tables of keys and defaults behind a comment that names their section."""
-    text = (ROOT / "docs" / page).read_text("utf-8")
-    found: dict[str, dict[str, str]] = {}
-    for name, rows in re.findall(r"<!-- schema: (\w+) -->\n((?:\|.*\n)+)", text):
-        _, _, *body = rows.splitlines()
-        cells = [[cell.strip() for cell in row.strip("|").split("|")] for row in body]
-        found[name] = {cell[0].strip("`"): cell[1] for cell in cells}
-    return found
+def test_the_schemas_and_reference_pages_are_generated_from_the_code() -> None:
+    for file, content in runpy.run_path(str(ROOT / "docs" / "reference.py"))["generated"]().items():
+        assert file.read_text("utf-8") == content, "run python docs/reference.py"
 
 
-def schema_defaults(section: dict[str, Any]) -> dict[str, str]:
-    """The keys of a section with their defaults, as the page words them."""
-    import json
-
-    required = section.get("required", [])
-    words = {}
-    for key, value in section.get("properties", {}).items():
-        if "default" in value:
-            words[key] = f"`{json.dumps(value['default'])}`"
-        elif "$ref" in value:
-            words[key] = "section"
-        else:
-            words[key] = "required" if key in required else "absent"
-    return words
+def test_the_reference_pages_name_every_key() -> None:
+    pages = "".join(page.read_text("utf-8") for page in (ROOT / "docs").glob("*-reference.md"))
+    schemas = [json.loads(file.read_bytes()) for file in ROOT.glob("scenarios/*/*.schema.json")]
+    parts = [part for schema in schemas for part in (schema, *schema["$defs"].values())]
+    keys = {key for part in parts for key in part.get("properties", ())}
+    assert {"scenario", "study", "trigger"} <= keys <= set(re.findall(r"`(\w+)[`:]", pages))
 
 
-def test_the_page_on_scenarios_has_every_key_with_its_default() -> None:
-    from tclearn.scenarios.scenario.load import json_schema
-
-    schema = json_schema()
-    sections = {"Scenario": schema, **schema["$defs"]}
-    tables = schema_tables()
-    poison = tables.pop("Poison")
-    for name, section in sections.items():
-        known = schema_defaults(section)
-        if not known:
-            continue
-        if "attack" in known:
-            known = {key: known[key] for key in poison}
-            assert known == poison, f"docs/scenarios.md, poison: {name}"
-        else:
-            assert tables.pop(name, None) == known, f"docs/scenarios.md: a table of {name}"
-    assert not tables, "tables of sections that do not exist"
-
-
-def test_the_page_on_studies_has_every_key_with_its_default() -> None:
-    from tclearn.scenarios.scenario.load import json_schema as of_scenarios
-    from tclearn.scenarios.studies.schema import json_schema
-
-    schema = json_schema()
-    sections = {"Study": schema, **schema["$defs"]}
-    tables = schema_tables("studies.md")
-    for name in sections.keys() - of_scenarios()["$defs"].keys():
-        assert tables.pop(name, None) == schema_defaults(sections[name]), f"studies.md: {name}"
-    assert not tables, "tables of sections that do not exist"
+def test_the_page_on_scenarios_names_every_key_of_a_cost_profile() -> None:
+    page = (ROOT / "docs" / "scenarios.md").read_text("utf-8")
+    profile = (ROOT / "scenarios" / "costs" / "default.yaml").read_text("utf-8")
+    assert set(re.findall(r"`(\w+_ns)`", page)) == set(re.findall(r"^(\w+):", profile, re.M))
 
 
 def test_the_examples_on_the_page_on_studies_are_read() -> None:
@@ -255,22 +233,6 @@ def test_the_examples_on_the_page_on_studies_are_read() -> None:
             overrides = [given[at + 1] for at, word in enumerate(given) if word == "--set"]
             if given[:2] == ["study", "two-thirds"]:
                 load("two-thirds", overrides)
-
-
-def test_the_page_on_scenarios_has_every_attack_with_its_strength() -> None:
-    from tclearn.scenarios.scenario.load import json_schema
-
-    text = (ROOT / "docs" / "scenarios.md").read_text("utf-8")
-    rows = re.findall(r"^\| `([\w-]+)` \| (?:`(\w+)`)? ?\| (?:(`.*?`))? ?\| .* \|$", text, re.M)
-    stated = {attack: (key, default) for attack, key, default in rows}
-    common = schema_tables()["Poison"].keys()
-    for name, section in json_schema()["$defs"].items():
-        known = schema_defaults(section)
-        if "attack" in known:
-            attack = section["properties"]["attack"]["const"]
-            own = [(key, value) for key, value in known.items() if key not in common]
-            key, default = own[0] if own else ("", "")
-            assert stated[attack] == (key, "" if default == "required" else default), name
 
 
 def example() -> str:
@@ -327,21 +289,22 @@ def test_the_figures_are_drawn_by_their_script(tmp_path: Path) -> None:
 
 def renew(document: Path) -> None:
     """Write the output of today into a document, where it shows output at all."""
-    text = document.read_text("utf-8")
+    renewed, text = "", document.read_text("utf-8")
     for lines in sections(document).values():
         with tempfile.TemporaryDirectory() as folder:
+            write_files(document, Path(folder))
             for command, found in outputs(lines, Path(folder)):
                 if not command.output:
                     continue
                 shown = "\n".join(command.output)
                 kept = "\n" * (len(shown) - len(shown.rstrip("\n")))
                 before = f"$ {command.line}\n{shown}"
-                assert text.count(before) == 1, command.line
                 now = "\n".join(found).strip("\n")
-                text = text.replace(before, f"$ {command.line}\n{now}{kept}")
-    document.write_text(text, "utf-8")
+                head, _, text = text.partition(before)
+                renewed += f"{head}$ {command.line}\n{now}{kept}"
+    document.write_text(renewed + text, "utf-8")
 
 
 if __name__ == "__main__":
-    for page in SHOWN:
+    for page in [Path(name).resolve() for name in sys.argv[1:]] or SHOWN:
         renew(page)

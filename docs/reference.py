@@ -1,0 +1,170 @@
+"""Generate the JSON Schemas, and the two reference pages from them.
+
+    python docs/reference.py
+
+Each key is described once, in the docstring under its field. A test compares the committed files
+with what this script generates.
+"""
+
+import json
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from tclearn.scenarios.scenario.load import json_schema as scenario_schema
+from tclearn.scenarios.studies.schema import json_schema as study_schema
+
+Schema = dict[str, Any]
+
+ROOT = Path(__file__).parents[1]
+HEADER = ("| key | value | default | meaning |", "|---|---|---|---|")
+TYPES = {"string": "text", "boolean": "`true`, `false`", "object": "mapping", "array": "list"}
+QUANTITIES = {"ms": "duration", "%": "fraction", "Mbit/s": "bandwidth"}
+TAGS = ("kind", "attack", "distribution")
+"""The keys that select one variant of a section."""
+SHARED_MIN = 3
+"""A key that this many variants describe in the same words is listed once."""
+
+
+def generated() -> dict[Path, str]:
+    """Return the content of every generated file."""
+    scenario, study = scenario_schema(), study_schema()
+    links: dict[str, str] = {}
+    return {
+        ROOT / "scenarios/scenario/scenario.schema.json": _json(scenario),
+        ROOT / "scenarios/studies/study.schema.json": _json(study),
+        ROOT / "docs/scenario-reference.md": _page("scenario", "scenarios.md", scenario, links),
+        ROOT / "docs/study-reference.md": _page("study", "studies.md", study, links),
+    }
+
+
+def _json(schema: Schema) -> str:
+    return json.dumps(schema, indent=2) + "\n"
+
+
+def _page(kind: str, guide: str, schema: Schema, links: dict[str, str]) -> str:
+    """Describe the definitions that `links` lacks, and add their addresses to it."""
+    file = f"{kind}-reference.md"
+    sections = list(_sections("", [schema], schema["$defs"], file, links))
+    lines = [
+        f"# {kind.capitalize()} reference",
+        "",
+        f"Every key of a [{kind} file]({guide}). A key is optional unless marked as required.",
+        "`python docs/reference.py` generates this page from the JSON Schema.",
+    ]
+    for path, variants in sections:
+        lines += ["", f"## {path or 'Top level'}", "", *_tables(variants, links)]
+    return "\n".join(lines).replace(f"({file}#", "(#") + "\n"
+
+
+def _sections(
+    path: str, variants: list[Schema], definitions: Schema, file: str, links: dict[str, str]
+) -> Iterator[tuple[str, list[Schema]]]:
+    """Yield a section and those below it, each under the first key that leads to it."""
+    yield path, variants
+    for variant in variants:
+        # An edge of a graph contains a latency, which belongs under the key of that name.
+        fields = sorted(variant["properties"].items(), key=lambda pair: pair[0] == "graph")
+        for key, value in fields:
+            names = [name for name in _references(value, definitions) if name not in links]
+            if not names:
+                continue
+            below = f"{path}.{key}".lstrip(".")
+            links.update(dict.fromkeys(names, f"{file}#{below.replace('.', '')}"))
+            new = [definitions[name] for name in dict.fromkeys(names)]
+            yield from _sections(below, new, definitions, file, links)
+
+
+def _references(value: object, definitions: Schema) -> Iterator[str]:
+    """Yield the names of the sections that a value may contain."""
+    match value:
+        case {"$ref": str(address)}:
+            name = address.rpartition("/")[2]
+            if "properties" in definitions[name]:
+                yield name
+            else:
+                yield from _references(definitions[name], definitions)
+        case dict():
+            yield from _references(list(value.values()), definitions)
+        case list():
+            for item in value:
+                yield from _references(item, definitions)
+
+
+def _tables(variants: list[Schema], links: dict[str, str]) -> Iterator[str]:
+    """Describe one section, or its variants with their shared keys first."""
+    rows = [{key: _row(each, key, links) for key in each["properties"]} for each in variants]
+    if len(variants) == 1:
+        yield from (_description(variants[0]), "", *HEADER, *rows[0].values())
+        return
+    counts = Counter(pair for each in rows for pair in each.items() if pair[0] not in TAGS)
+    shared: dict[str, str] = {}
+    for (key, row), count in counts.most_common():
+        if count >= SHARED_MIN:
+            shared.setdefault(key, row)
+    if shared:
+        yield from ("Shared keys:", "", *HEADER, *shared.values(), "")
+    yield from HEADER
+    for variant, described in zip(variants, rows, strict=True):
+        fields = variant["properties"]
+        tags = [key for key in TAGS if "const" in fields.get(key, {})]
+        title = ", ".join(f"`{key}: {fields[key]['const']}`" for key in tags) or "mapping"
+        meaning = _description(fields[tags[-1]] if tags else variant) or _description(variant)
+        common = [key for key, row in described.items() if shared.get(key) == row]
+        also = f" Shared keys: {', '.join(f'`{key}`' for key in common)}." if common else ""
+        yield f"| **{title}** | | | {meaning}{also} |"
+        yield from (row for key, row in described.items() if key not in (*tags, *common))
+
+
+def _row(section: Schema, key: str, links: dict[str, str]) -> str:
+    field = section["properties"][key]
+    default = "required" if key in section.get("required", ()) else ""
+    if (given := field.get("default", "")) not in ("", [], {}):
+        default = f"`{given if isinstance(given, str) else json.dumps(given)}`"
+    return f"| `{key}` | {_value(field, links)} | {default} | {_description(field)} |"
+
+
+def _description(schema: Schema) -> str:
+    return " ".join(schema.get("description", "").split()).replace("``", "`").replace("|", "\\|")
+
+
+def _value(field: Schema, links: dict[str, str]) -> str:
+    """Name the values that a field accepts."""
+    match field:
+        case {"$ref": address}:
+            name = address.rpartition("/")[2]
+            return f"[section]({links[name]})" if name in links else name.lower()
+        case {"examples": [example, *_]} | {
+            "anyOf": [{"type": "number"}, {"examples": [example, *_]}]
+        }:
+            return QUANTITIES.get(example.split()[-1], f"text such as `{example}`")
+        case {"anyOf": options} | {"oneOf": options}:
+            return " or ".join(dict.fromkeys(_value(each, links) for each in options))
+        case {"const": value}:
+            return f"`{value}`"
+        case {"enum": values}:
+            return ", ".join(f"`{each}`" for each in values)
+        case {"type": "array", "items": dict(item)} if item:
+            return f"list of {_value(item, links)}"
+        case {"additionalProperties": {"$ref": _} as item}:
+            return f"name to {_value(item, links)}"
+        case {"type": "integer" | "number" as kind}:
+            return f"{kind} {_range(field)}".strip()
+        case {"pattern": pattern} if r"\.py" in pattern:
+            return "[Python file](own-code.md)"
+        case {"type": str(kind)}:
+            return TYPES[kind]
+        case _:
+            return "value"
+
+
+def _range(field: Schema) -> str:
+    signs = {"minimum": "≥", "exclusiveMinimum": ">", "maximum": "≤", "exclusiveMaximum": "<"}
+    limits = (f"{sign}{field[key]}" for key, sign in signs.items() if key in field)
+    return ", ".join(limit.removesuffix(".0") for limit in limits)
+
+
+if __name__ == "__main__":
+    for place, content in generated().items():
+        place.write_text(content, "utf-8")
