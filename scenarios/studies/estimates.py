@@ -18,7 +18,7 @@ from .statistics import (
     rate_interval,
     rate_sequence,
 )
-from .theory import chance_theory, rate_theory
+from .theory import chance_theory, healed, rate_theory
 
 Rows = Sequence[Mapping[str, Any]]
 """The replications of a cell, in order."""
@@ -73,7 +73,8 @@ def violations_in(rows: Rows, question: Question) -> dict[str, dict[str, Any]]:
 
 def stops_early(family: Family) -> bool:
     """Whether the number of replications depends on what was seen in them."""
-    return family.bisects or isinstance(family.replications, PrecisionSection)
+    sequential = family.bisects and not family.question.breaks_once
+    return sequential or isinstance(family.replications, PrecisionSection)
 
 
 def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[str, Any]:
@@ -158,9 +159,9 @@ def theory_of(cell: Cell) -> float | None:
     verdicts = Verdicts(task.good_ppm, task.poisoned_ppm)
     if task.chance is not None:
         fault = task.fault or {}
-        return chance_theory(task.scenario, question.of, fault, task.chance, verdicts)
+        return chance_theory(healed(task), question.of, fault, task.chance, verdicts)
     return rate_theory(
-        task.scenario,
+        healed(task),
         question.of,
         task.fault,
         task.faulty,

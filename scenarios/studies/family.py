@@ -42,8 +42,12 @@ class Question:
 
     @property
     def breaks_once(self) -> bool:
-        """Whether a threshold is asked for that a single violation shows: of safety."""
-        return self.kind == "threshold" and self.of in SAFETY
+        """Whether one failed run breaks the property: safety, and termination by default."""
+        return self.kind == "threshold" and (self.of in SAFETY or self.level == 1)
+
+    def fails(self, status: str) -> bool:
+        """Whether a run with this status failed; a missed deadline is a failure of termination."""
+        return status == "violated" if self.of in SAFETY else status != "held"
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +115,7 @@ class Family:
     @property
     def climbs(self) -> bool:
         """Whether one number after the other is tried, from the least, until a violation."""
-        return self.question.breaks_once and not self._looks_at_all
+        return self.question.breaks_once and self.question.of in SAFETY and not self._looks_at_all
 
     @property
     def _looks_at_all(self) -> bool:

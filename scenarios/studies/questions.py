@@ -39,6 +39,9 @@ def question_of(section: QuestionSection, file: StudyFile) -> Question:
             f"{measure.kind}; known are {', '.join(fitting)}",
         )
     _check_adversaries(section, fidelity)
+    if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
+        needs = "needs the fidelity 'protocol' and no 'adversaries'; use 'time_limit' instead"
+        raise MisfitError(("question", "spare_timeouts"), needs)
     _check_against(section, file)
     _check_worst(section, file)
     return Question(
@@ -46,15 +49,22 @@ def question_of(section: QuestionSection, file: StudyFile) -> Question:
         section.of,
         section.status,
         section.quantile_ppm / 1e6,
-        section.level_ppm / 1e6,
+        _level(section),
         section.confidence_ppm / 1e6,
-        "clopper-pearson" if section.of in SAFETY else section.interval,
+        "clopper-pearson" if section.of in SAFETY or _level(section) == 1 else section.interval,
         section.search,
         section.adversaries,
         section.budget or 0,
         section.against or {},
         section.worst_over,
     )
+
+
+def _level(section: QuestionSection) -> float:
+    if section.level_ppm is not None:
+        return section.level_ppm / 1e6
+    asked = (section.kind, section.of, section.status)
+    return 1.0 if asked == ("threshold", "termination", "held") else 0.5
 
 
 def _check_worst(section: QuestionSection, file: StudyFile) -> None:

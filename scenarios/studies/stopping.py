@@ -95,7 +95,7 @@ def rule_of(family: Family) -> Rule:
             question.confidence,
         )
     count = question.budget or replications
-    if family.climbs:
+    if question.breaks_once and question.search != "every":
         return Unbroken(count, count)
     if family.bisects:
         least = fewest(question.level, family.error)
@@ -104,9 +104,10 @@ def rule_of(family: Family) -> Rule:
 
 
 def hits_in(rows: Sequence[Mapping[str, Any]], question: Question) -> int:
-    """In how many replications the measure is what is counted: of safety, violated."""
-    status = "violated" if question.breaks_once else question.status
-    return sum(row[question.of] == status for row in rows)
+    """How many replications have the counted status, or failed where one failure decides."""
+    if question.breaks_once:
+        return sum(question.fails(row[question.of]) for row in rows)
+    return sum(row[question.of] == question.status for row in rows)
 
 
 def decision(family: Family, hits: int, count: int) -> Decision | None:

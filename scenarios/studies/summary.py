@@ -8,6 +8,7 @@ from .claims import Label
 from .estimates import Rows, cell_result
 from .family import Cell
 from .findings import judged
+from .guarantees import Breach, breaches, unmet
 from .plan import Plan
 from .store import StudyDirectory
 from .thresholds import Seen, seen, threshold_result
@@ -67,6 +68,7 @@ def summarise(plan: Plan, directory: StudyDirectory, identity: str) -> dict[str,
     """
     cells: list[dict[str, Any]] = []
     thresholds: list[dict[str, Any]] = []
+    breached: list[Breach] = []
     against = _Against(plan, directory, identity)
     for family in plan.families:
         probes: dict[int, Seen] = {}
@@ -75,6 +77,7 @@ def summarise(plan: Plan, directory: StudyDirectory, identity: str) -> dict[str,
             if rows is None:
                 continue
             cells.append(cell_result(cell, family, rows, against.rows(cell)))
+            breached += breaches(cell, rows)
             if plan.searches:
                 probes[cell.task.faulty] = seen(cell, rows)
         if plan.searches:
@@ -104,6 +107,6 @@ def summarise(plan: Plan, directory: StudyDirectory, identity: str) -> dict[str,
         "cells": cells,
         "thresholds": thresholds,
     }
-    results["expectations"] = judged(plan.study.expect, results)
+    results["expectations"] = [*judged(plan.study.expect, results), *unmet(breached)]
     results["as_expected"] = all(each["met"] for each in results["expectations"])
     return results

@@ -10,32 +10,25 @@
 | silence, crash, bias | agreement | always, where any two quorums meet |
 | silence, crash | validity | always |
 
-Nothing is said of other faults, of networks that lose messages, of verdicts by chance, or of more
-faults beside. Sources: Mazières, The Stellar Consensus Protocol (2015), section 4; for a flat set
-with threshold T of n: 2T - n split, n - T + 1 block. What splits is computed by `bounds`, not by
-the attack.
+Theory makes no statement about other faults, lossy networks, random verdicts or additional faults.
+The numbers come from `bounds`, which shares no code with the protocols or the attacks.
 """
 
 from collections.abc import Callable, Mapping
-from math import comb
 from typing import Final, Literal
 
 from pydantic import TypeAdapter, ValidationError
 
-from tclearn.consensus.leaders import leader_of
-from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
-from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.identity import NodeId, natural
 
 from ..agreement.trial import Verdicts
 from ..scenario.faults import Crash, Fault, Poison, Silence
 from ..scenario.lies import Bias, Split
-from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
 from ..scenario.units import PPM
-from .bounds import NEVER, can_split, liars_needed, splitting_counts
-from .cell import filled
+from .bounds.quorums import Power, Quorums, quorums_of
+from .cell import Task, filled
 from .chance import Chance, survival
-from .counting import common_set, satisfying_counts, tried
 from .errors import StudyError
 from .family import Family
 from .placement import Placement, place, purpose_of
@@ -83,7 +76,7 @@ def threshold_theory(
         found = rate(count)
         if found is None:
             return None
-        if found <= level:
+        if found <= level and found < 1:
             return Located(held, count)
         held = count
     return Located(held, None)
@@ -145,24 +138,46 @@ def chance_theory(
     """
     if not _is_plain(scenario):
         return None
-    sets = declared_quorum_sets(scenario.protocol, scenario.hospitals)
+    quorums = quorums_of(scenario)
     parsed = _parsed(fault, scenario)
     rule: _Rule | None
     if of == "agreement" and isinstance(parsed, Split):
-        rule = "no split"
+        rule = "split"
     elif of == "agreement":
-        rule = None if _agreement(scenario, sets, parsed) is None else "always"
+        rule = None if _agreement(quorums, parsed) is None else "nothing"
     else:
-        rule = _rule(scenario, of, sets, parsed, verdicts)
+        rule = _rule(scenario, of, quorums, parsed, verdicts)
     if rule is None:
         return None
     return survival(
         chance,
         scenario.hospitals,
         scenario.tags,
-        lambda faulty: _survives(rule, sets, faulty),
-        lambda count: _at_random(rule, sets, count),
+        lambda faulty: _survives(rule, quorums, faulty),
+        lambda count: _at_random(rule, quorums, count),
     )
+
+
+def verdicts_hide_forks(scenario: Scenario, of: str) -> bool:
+    """Whether asking for verdicts would hide forks that SCP itself allows.
+
+    A liar can fork SCP by claiming another quorum set, but verdicts count declared sets only.
+    """
+    is_scp = scenario.protocol.name == "scp"
+    return of == "agreement" and is_scp and quorums_of(scenario).common is None
+
+
+def healed(task: Task) -> Scenario:
+    """The scenario as theory sees it: a deadline in timeouts does not count the time before GST."""
+    scenario = task.scenario
+    if task.spare_timeouts is None or scenario.network.gst_us is None:
+        return scenario
+    if scenario.network.gst_us >= min(
+        scenario.protocol.proposal_timeout_us, scenario.protocol.vote_timeout_us
+    ):
+        return scenario  # honest hospitals may miss the candidate, and then judge differently
+    network = scenario.network.model_copy(update={"gst_us": None})
+    return scenario.model_copy(update={"network": network})
 
 
 def family_theory(family: Family) -> Located | None:
@@ -173,7 +188,7 @@ def family_theory(family: Family) -> Located | None:
         return None
     counts = family.counts or ()
     return threshold_theory(
-        task.scenario,
+        healed(task),
         question.of,
         task.fault,
         placement=task.placement,
@@ -187,9 +202,8 @@ def family_theory(family: Family) -> Located | None:
 _Rate = Callable[[int], float | None]
 """The chance that a property survives a number of faulty hospitals."""
 
-_Rule = Literal["others agree", "liars do not", "no split", "always"]
-"""When it does: whoever is not faulty holds a quorum, the faulty ones hold none or cannot split the
-others, or always."""
+_Rule = Power | Literal["nothing"]
+"""Which power of the faulty hospitals breaks a property."""
 
 
 def _line(
@@ -202,21 +216,21 @@ def _line(
     """The rate at each number; None where theory says nothing."""
     if not _is_plain(scenario):
         return None
-    sets = declared_quorum_sets(scenario.protocol, scenario.hospitals)
+    quorums = quorums_of(scenario)
     parsed = None if fault is None else _parsed(fault, scenario)
     if of == "accountability":
         return lambda _: 1.0
     if of == "agreement":
-        return _agreement(scenario, sets, parsed)
+        return _agreement(quorums, parsed)
     if fault is None or parsed is None:
         return None
-    rule = _rule(scenario, of, sets, parsed, verdicts)
+    rule = _rule(scenario, of, quorums, parsed, verdicts)
     if rule is None:
         return None
     if placement == "random":
-        return lambda count: _at_random(rule, sets, count)
-    order = place(len(sets), scenario, placement, purpose_of(fault))
-    return lambda count: float(bool(_survives(rule, sets, frozenset(order[:count]))))
+        return lambda count: _at_random(rule, quorums, count)
+    order = place(len(scenario.hospitals), scenario, placement, purpose_of(fault))
+    return lambda count: float(bool(_survives(rule, quorums, frozenset(order[:count]))))
 
 
 def _is_plain(scenario: Scenario) -> bool:
@@ -240,20 +254,20 @@ def _parsed(fault: Mapping[str, object], scenario: Scenario) -> Fault:
         raise StudyError(f"faulty.fault: expected a fault, found {where}: {found['msg']}") from None
 
 
-def _agreement(scenario: Scenario, sets: QuorumSets, fault: Fault | None) -> _Rate | None:
-    """Agreement: enough liars split the others, and nobody does who says one thing to all."""
-    needed = liars_needed(sets, deletion=scenario.protocol.name == "scp")
+def _agreement(quorums: Quorums, fault: Fault | None) -> _Rate | None:
+    """Agreement breaks only if enough hospitals equivocate."""
+    needed = quorums.fewest_splitting
     if needed is None:
         return None  # it has no closed form, and searching takes too long
     if fault is None or isinstance(fault, Split):
-        return lambda count: float(needed == NEVER or count < needed)
+        return lambda count: float(count < needed)
     if isinstance(fault, Silence | Crash | Bias) and needed != 0:
         return lambda _: 1.0
     return None
 
 
 def _rule(
-    scenario: Scenario, of: str, sets: QuorumSets, fault: Fault, verdicts: Verdicts
+    scenario: Scenario, of: str, quorums: Quorums, fault: Fault, verdicts: Verdicts
 ) -> _Rule | None:
     """What a property asks of the faulty hospitals and of the others."""
     wanted = _wanted(scenario, verdicts)
@@ -263,34 +277,27 @@ def _rule(
         isinstance(fault, Crash) and fault.at_us == 0 and fault.recover_us is None
     )
     if stops and of == "validity":
-        return "always"
+        return "nothing"
     if stops and of in ("termination", "judgement"):
-        return "others agree"
-    if not isinstance(fault, Bias) or of != "judgement" or common_set(sets) is None:
+        return "halt"
+    if not isinstance(fault, Bias) or of != "judgement" or quorums.common is None:
         return None
     if fault.verdict == "reject":
-        return "others agree" if True in wanted else "always"
-    return "liars do not" if False in wanted else "always"
+        return "halt" if True in wanted else "nothing"
+    return "outvote" if False in wanted else "nothing"
 
 
-def _survives(rule: _Rule, sets: QuorumSets, faulty: frozenset[NodeId]) -> bool | None:
-    match rule:
-        case "no split":
-            found = can_split(sets, faulty)
-            return None if found is None else not found
-        case "others agree":
-            return bool(greatest_quorum(frozenset(sets) - faulty, sets))
-        case "liars do not":
-            return not greatest_quorum(faulty, sets)
-        case "always":
-            return True
+def _survives(rule: _Rule, quorums: Quorums, faulty: frozenset[NodeId]) -> bool | None:
+    breaks = False if rule == "nothing" else quorums.can(rule, faulty)
+    return None if breaks is None else not breaks
 
 
 def _wanted(scenario: Scenario, verdicts: Verdicts) -> frozenset[bool] | None:
     """What all honest hospitals think of the candidates; None if they may differ."""
     found: set[bool] = set()
+    leaders = sorted(scenario.hospitals, key=natural)
     for slot in range(1, scenario.rounds + 1):
-        leader = leader_of(slot, scenario.hospitals)
+        leader = leaders[(slot - 1) % len(leaders)]
         poisoned = any(
             isinstance(fault, Poison)
             and fault.hospital == leader
@@ -304,29 +311,7 @@ def _wanted(scenario: Scenario, verdicts: Verdicts) -> frozenset[bool] | None:
     return frozenset(found)
 
 
-def _at_random(rule: _Rule, sets: QuorumSets, faulty: int) -> float | None:
+def _at_random(rule: _Rule, quorums: Quorums, faulty: int) -> float | None:
     """The fraction of all placings that a property survives; None if they cannot be counted."""
-    common = common_set(sets)
-    if common is None:
-        return _tried(rule, sets, faulty)
-    counts = satisfying_counts(common, len(sets))
-    total = comb(len(sets), faulty)
-    match rule:
-        case "others agree":
-            return counts[len(sets) - faulty] / total
-        case "liars do not":
-            return 1 - counts[faulty] / total
-        case "no split":
-            if common.inner_sets:
-                splitting = splitting_counts(common)
-                if splitting is None or len(splitting) != len(sets) + 1:
-                    return _tried(rule, sets, faulty)
-                return 1 - splitting[faulty] / total
-            return float(not can_split(sets, sorted(sets)[:faulty]))
-        case "always":
-            return 1.0
-
-
-def _tried(rule: _Rule, sets: QuorumSets, faulty: int) -> float | None:
-    found = tried(sets, faulty, lambda chosen: bool(_survives(rule, sets, chosen)))
-    return None if found is None else found[0] / found[1]
+    breaking = 0.0 if rule == "nothing" else quorums.share_that_can(rule, faulty)
+    return None if breaking is None else 1 - breaking

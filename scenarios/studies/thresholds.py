@@ -6,11 +6,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .errors import StudyError
-from .estimates import Rows, rate_of
+from .estimates import Rows, rate_of, stops_early, theory_of
 from .family import Cell, Family
 from .statistics import Decision, Located, bounds_of, highest_rate
 from .stopping import decision, hits_in
-from .theory import family_theory
+from .theory import family_theory, verdicts_hide_forks
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,7 +30,7 @@ class Seen:
 def seen(cell: Cell, rows: Rows) -> Seen:
     """Count the replications of a cell."""
     of = cell.question.of
-    violated = [row for row in rows if row[of] == "violated"]
+    violated = [row for row in rows if cell.question.fails(row[of])]
     attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
     found = Counter(row["adversary"] for row in violated if "adversary" in row)
     return Seen(
@@ -65,6 +65,15 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
         note = _safety_note(family, probes, bounds)
     located = bounds.held if bounds.broken is not None and not undecided else None
     expected = family_theory(family)
+    agrees = None
+    if expected is not None and not undecided:
+        agrees = _agree(bounds, expected) or _missed_rare_failures(family, probes)
+    if (
+        agrees is False
+        and family.task.judged
+        and verdicts_hide_forks(family.task.scenario, family.question.of)
+    ):
+        note += "; verdicts count declared quorum sets only: set verdicts.asked to false"
     size = len(family.task.scenario.hospitals)
     return {
         "axes": dict(family.axes),
@@ -75,7 +84,7 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
         "interval": [bounds.held, bounds.broken],
         "theory": None if expected is None or expected.broken is None else expected.held,
         "theory_interval": None if expected is None else [expected.held, expected.broken],
-        "agrees": None if expected is None or undecided else _agree(bounds, expected),
+        "agrees": agrees,
         "decided": not undecided,
         "note": note,
         "confidence": family.question.confidence,
@@ -88,7 +97,7 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
 def _probe(family: Family, faulty: int, found: Seen) -> dict[str, Any]:
     question = family.question
     held = found.count - found.hits if question.breaks_once else found.hits
-    interval = rate_of(question.of, question, held, found.count, sequential=family.bisects)
+    interval = rate_of(question.of, question, held, found.count, sequential=stops_early(family))
     probe = {
         "faulty": faulty,
         "held": held,
@@ -156,6 +165,17 @@ def _agree(found: Located, expected: Located) -> bool:
     if found.broken is None:
         return held_below and expected.broken is None
     return held_below and expected.broken is not None and expected.broken <= found.broken
+
+
+def _missed_rare_failures(family: Family, probes: Mapping[int, Seen]) -> bool:
+    """Whether each probe fits theory's rate, where only a few random placements fail."""
+    if not family.question.breaks_once:
+        return False
+    for faulty, probe in probes.items():
+        rate = theory_of(family.cell(faulty))
+        if rate is None or (rate == 1 if probe.hits else rate**probe.count < family.error):
+            return False
+    return True
 
 
 def _listed(numbers: Sequence[int]) -> str:

@@ -4,6 +4,8 @@ from concurrent.futures import Future
 from pathlib import Path
 from typing import Any
 
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.scenarios.studies.bounds.formula import AtLeast
 from tclearn.scenarios.studies.cell import Answer, Task, replications
 from tclearn.scenarios.studies.coordinate import carry_out
 from tclearn.scenarios.studies.engines.engine import Engine
@@ -27,7 +29,7 @@ sweep:
     two-faced: {faulty.fault: {kind: split}, question.of: agreement}
     silent: {faulty.fault: {kind: silence}, question.of: termination}
 faulty: {fault: {kind: silence}}
-question: {kind: threshold}
+question: {kind: threshold, level: 50 %}
 replications: 30
 batch: 3
 expect:
@@ -76,6 +78,11 @@ class Nobody:
     def cell(self, job: Job) -> None: ...
 
     def source(self, source: Source) -> None: ...
+
+
+def formula_of(quorum_set: QuorumSet) -> AtLeast:
+    inner = tuple(map(formula_of, quorum_set.inner_sets))
+    return AtLeast(quorum_set.threshold, frozenset(quorum_set.validators), inner)
 
 
 def planned(text: str = SMALL, *overrides: str) -> Plan:

@@ -25,8 +25,9 @@ from tclearn.scenarios.scenario.faults import Partition, Twin
 from tclearn.scenarios.scenario.lies import Slices
 from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.scenario.sections import Protocol
-from tclearn.scenarios.studies.bounds import liars_needed
+from tclearn.scenarios.studies.bounds.quorums import Quorums
 from tests.core.fbas_random import minimal, subsets, truth
+from tests.system.studies import formula_of
 from tests.system.trials import MINUTE_US, coalition, names, organisations, run, status
 
 
@@ -238,7 +239,8 @@ def test_every_minimal_set_of_liars_forks_unlike_quorum_sets(protocol: Protocol)
             continue  # nobody splits them, or they are split already
         found = list(minimal_splittings(sets, deletion=deletion))
         assert {each.liars for each in found} == expected, seed
-        assert liars_needed(sets, deletion=deletion) == len(found[0].liars)
+        trust = {str(name): formula_of(each) for name, each in sets.items()}
+        assert Quorums(trust, deletion=deletion).fewest_splitting == len(found[0].liars)
         for each in found:
             faults = carried_out(each, sets, None, deletion=deletion).faults
             outcome = run(Trial(sets, protocol, faults=faults, time_limit_us=MINUTE_US))

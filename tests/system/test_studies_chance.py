@@ -15,7 +15,7 @@ from tclearn.scenarios.adversaries.splitting import divided_by, splits
 from tclearn.scenarios.agreement.wire import CHAIN_ID
 from tclearn.scenarios.errors import ScenarioError
 from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
-from tclearn.scenarios.studies.bounds import can_split
+from tclearn.scenarios.studies.bounds.quorums import Quorums, quorums_of
 from tclearn.scenarios.studies.chance import Chance, drawn
 from tclearn.scenarios.studies.placement import place
 from tclearn.scenarios.studies.statistics import paired_rates_interval
@@ -70,7 +70,7 @@ def test_given_liars_divide_the_others_where_their_number_says_so(base: Any) -> 
     for size in range(len(sets) + 1):
         for chosen in combinations(sorted(sets), size):
             found = divided_by(frozenset(chosen), sets, deletion=True)
-            assert (found is not None) == can_split(sets, chosen), chosen
+            assert (found is not None) == quorums_of(base).can("split", set(chosen)), chosen
             if found is not None:
                 assert all(splits(side, chosen, sets, deletion=True) for side in found.sides)
 
@@ -106,8 +106,7 @@ def test_a_study_holds_what_it_sees_against_the_exact_rate(
     assert [cell["estimate"]["theory"] for cell in results["cells"]] == pytest.approx(
         [1 - 6 * 0.1**2 * 0.9**2, 10 / 16]
     )
-    monkeypatch.setattr("tclearn.scenarios.studies.bounds.can_split", lambda *_: False)
-    monkeypatch.setattr("tclearn.scenarios.studies.theory.can_split", lambda *_: False)
+    monkeypatch.setattr(Quorums, "share_that_can", lambda *_: 0.0)
     assert not run(planned(CHANCE), Here(), tmp_path / "unsound")["as_expected"]
 
 

@@ -61,7 +61,7 @@ def test_two_thirds_covers_sizes_protocols_and_adversaries() -> None:
     assert dict(study.axes[:-1]) == {
         "protocol.name": ("majority", "pbft", "scp"),
         "hospitals": (*range(4, 14), 16, 31, 64),
-        "adversary": ("two-faced", "silent", "naysayers"),
+        "adversary": ("two-faced", "silent", "silent at random", "naysayers"),
     }
     assert study.families[-1].counts == tuple(range(64))
     assert {each.size: each.replications for each in study.families if each.size > 13} == {

@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 from dataclasses import replace
 from itertools import combinations, pairwise
-from math import comb
 from typing import Any
 
 import pytest
@@ -15,12 +14,15 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.scenarios.agreement.trial import Verdicts, trial_of
 from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
 from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.studies.counting import common_set, satisfying_counts, tried
+from tclearn.scenarios.studies.bounds.formula import AtLeast, satisfying_counts
+from tclearn.scenarios.studies.bounds.quorums import Quorums, quorums_of
+from tclearn.scenarios.studies.bounds.search import Subsets, least_overlap
 from tclearn.scenarios.studies.errors import StudyError
 from tclearn.scenarios.studies.placement import Placement, place, purpose_of
 from tclearn.scenarios.studies.replication import protocol_row
 from tclearn.scenarios.studies.statistics import Located
 from tclearn.scenarios.studies.theory import rate_theory, threshold_theory
+from tests.system.studies import formula_of
 from tests.system.trials import VOTING
 
 SILENCE = {"kind": "silence"}
@@ -229,7 +231,7 @@ def test_counted_sets_are_those_that_satisfy(data: st.DataObject) -> None:
     count = data.draw(st.integers(1, 8))
     quorum_set = data.draw(quorum_sets(count))
     nodes = members(count)
-    assert satisfying_counts(quorum_set, count) == tuple(
+    assert tuple(satisfying_counts(formula_of(quorum_set), count)) == tuple(
         sum(is_quorum_slice(quorum_set, frozenset(each)) for each in combinations(nodes, size))
         for size in range(count + 1)
     )
@@ -269,13 +271,32 @@ def test_different_sets_are_tried_one_by_one_and_many_are_not() -> None:
     }
     base = scenario(4, protocol={"rule": "quorum-sets", "quorum_sets": sets})
     declared = declared_quorum_sets(base.protocol, base.hospitals)
-    assert common_set(declared) is None
+    assert quorums_of(base).common is None
     for faulty in range(4):
         found = rate_theory(base, "termination", SILENCE, faulty, placement="random")
-        assert found == survivors(declared, faulty)
-    many = {node: QuorumSet(1, (node,)) for node in members(40)}
-    assert tried(many, 20, bool) is None
-    assert comb(40, 20) > 10**9
+        assert found == pytest.approx(survivors(declared, faulty))
+    many = {str(node): AtLeast(1, frozenset({node})) for node in members(40)}
+    assert Quorums(many, deletion=True).share_that_can("halt", 20) is None
+
+
+@given(quorum_sets(6), st.booleans())
+@settings(deadline=None, max_examples=40)
+def test_closed_forms_equal_brute_force(quorum_set: QuorumSet, deletion: bool) -> None:
+    trust = {str(node): formula_of(quorum_set) for node in members(6)}
+    quorums, subsets = Quorums(trust, deletion=deletion), Subsets(trust, deletion=deletion)
+    sets = [set(each) for size in range(7) for each in combinations(trust, size)]
+    splitting = [each for each in sets if subsets.split_by(each)]
+    assert [each for each in sets if quorums.can("split", each)] == splitting
+    assert quorums.fewest_splitting == min(map(len, splitting), default=7)
+    assert quorums.fewest_blocking == min(len(each) for each in sets if quorums.can("halt", each))
+
+
+@given(st.lists(quorum_sets(6), min_size=6, max_size=6), st.booleans())
+@settings(deadline=None, max_examples=40)
+def test_the_integer_program_equals_brute_force(sets: list[QuorumSet], deletion: bool) -> None:
+    trust = {f"n{number}": formula_of(each) for number, each in enumerate(sets)}
+    expected = Quorums(trust, deletion=deletion).fewest_splitting
+    assert least_overlap(trust, deletion=deletion) == expected
 
 
 def test_a_threshold_at_random_is_where_the_rate_falls_below_the_level() -> None:

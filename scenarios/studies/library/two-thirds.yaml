@@ -24,8 +24,15 @@ sweep:
       faulty.count: theory      # nobody, and on both sides of the bound
       question.of: agreement
     silent:
-      faulty.fault: {kind: silence}
+      faulty: {fault: {kind: silence}, count: theory, placement: leaders}
       question.of: termination
+      question.spare_timeouts: 8
+      network.gst: 1 s
+      network.before_gst: {latency: {distribution: lognormal, mean: 500 ms, deviation: 500 ms}}
+    silent at random:
+      faulty: {fault: {kind: silence}, count: theory, placement: random}
+      question.of: termination
+      question.spare_timeouts: 8
     naysayers:
       faulty.fault: {kind: bias, verdict: reject}
       question.of: judgement

@@ -1,0 +1,86 @@
+"""A quorum set as a threshold formula over hospitals, with its closed forms.
+
+A formula names each hospital at most once. Its entries are therefore independent: minima add up,
+and counts multiply as generating functions.
+"""
+
+from collections.abc import Sequence, Set
+from dataclasses import dataclass
+from itertools import zip_longest
+from math import comb
+
+
+@dataclass(frozen=True, slots=True)
+class AtLeast:
+    """Satisfied by a set of hospitals that satisfies at least T of k entries."""
+
+    threshold: int
+    """T."""
+    members: frozenset[str]
+    """Entries that are hospitals."""
+    inner: tuple["AtLeast", ...] = ()
+    """Entries that are formulas."""
+
+    @property
+    def size(self) -> int:
+        """The number of entries, k."""
+        return len(self.members) + len(self.inner)
+
+
+def satisfies(hospitals: Set[str], formula: AtLeast) -> bool:
+    """Whether a set of hospitals satisfies a formula."""
+    inner = sum(satisfies(hospitals, each) for each in formula.inner)
+    return len(formula.members & hospitals) + inner >= formula.threshold
+
+
+def overlap(formula: AtLeast) -> AtLeast:
+    """The formula of the sets in which two satisfying sets can intersect: 2T - k at each level."""
+    threshold = max(0, 2 * formula.threshold - formula.size)
+    return AtLeast(threshold, formula.members, tuple(map(overlap, formula.inner)))
+
+
+def blocking(formula: AtLeast) -> AtLeast:
+    """The formula of the sets that intersect every satisfying set: k - T + 1 at each level."""
+    threshold = formula.size - formula.threshold + 1
+    return AtLeast(threshold, formula.members, tuple(map(blocking, formula.inner)))
+
+
+def fewest(formula: AtLeast) -> int:
+    """The size of the smallest satisfying set."""
+    costs = [1] * len(formula.members) + [fewest(each) for each in formula.inner]
+    return sum(sorted(costs)[: formula.threshold])
+
+
+def satisfying_counts(formula: AtLeast, hospital_count: int) -> list[int]:
+    """How many sets of 0, 1, 2 … hospitals satisfy a formula, which need not name all of them."""
+    counts = _counted(formula)
+    return _product(counts, _subsets(hospital_count - len(counts) + 1))
+
+
+def _counted(formula: AtLeast) -> list[int]:
+    """The satisfying subsets of the hospitals that a formula names, counted by size."""
+    # ways[j]: the sets that satisfy exactly j of the entries so far, counted by size.
+    ways = [[0] * size + [count] for size, count in enumerate(_subsets(len(formula.members)))]
+    for won in map(_counted, formula.inner):
+        lost = [total - each for total, each in zip(_subsets(len(won) - 1), won, strict=True)]
+        ways = [
+            _sum(_product(same, lost), _product(one_less, won))
+            for same, one_less in zip([*ways, [0]], [[0], *ways], strict=True)
+        ]
+    return _sum(*ways[formula.threshold :])
+
+
+def _subsets(count: int) -> list[int]:
+    return [comb(count, size) for size in range(count + 1)]
+
+
+def _sum(*polynomials: Sequence[int]) -> list[int]:
+    return [sum(terms) for terms in zip_longest(*polynomials, fillvalue=0)]
+
+
+def _product(one: Sequence[int], other: Sequence[int]) -> list[int]:
+    found = [0] * (len(one) + len(other) - 1)
+    for index, first in enumerate(one):
+        for offset, second in enumerate(other if first else ()):
+            found[index + offset] += first * second
+    return found
