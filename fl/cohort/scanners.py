@@ -30,6 +30,10 @@ _STRENGTH: Final = 4.0
 _RADIUS: Final = 2.0
 _MARGIN: Final = 6
 """No lesion's middle is nearer to the edge."""
+_LOW_DOSE_OF_EACH: Final = 400
+_LOW_DOSE_SIDE: Final = 20
+_LOW_DOSE_SEPARATION: Final = 3.0
+"""Distance of the class means, in standard deviations: the best accuracy is Phi(3 / 2) = 93.3 %."""
 
 
 class Scanner(NamedTuple):
@@ -92,6 +96,32 @@ def centred(count: int = CENTRED, seed: int = _SEED) -> Dataset:
         names,
         ("healthy", "lesion"),
         image_shape=(1, _SMALL, _SMALL),
+    )
+
+
+def low_dose(seed: int = _SEED) -> Dataset:
+    """Return 1,600 noisy images from the four scanners; half have a faint lesion in the middle.
+
+    White noise dominates. A linear model is therefore optimal and quick to train, but needs more
+    images than one hospital has.
+    """
+    generator = np.random.default_rng(seed)
+    sites = np.repeat(np.arange(len(SCANNERS)), _LOW_DOSE_OF_EACH)
+    sick = generator.permutation(len(sites)) % 2
+    inside = slice((SIDE - _LOW_DOSE_SIDE) // 2, (SIDE + _LOW_DOSE_SIDE) // 2)
+    spot = _lesion(SIDE // 2, SIDE // 2)[inside, inside].ravel()
+    spot *= _LOW_DOSE_SEPARATION / np.linalg.norm(spot)
+    seen = generator.normal(size=(len(sites), len(spot))) + (sick[:, None] - 0.5) * spot
+    gains = np.array([each.gain for each in SCANNERS.values()])
+    return Dataset(
+        "low-dose",
+        gains[sites, None] * seen,
+        sick.astype(np.int64),
+        tuple(f"pixel-{number}" for number in range(len(spot))),
+        ("healthy", "lesion"),
+        sites=sites,
+        site_names=tuple(SCANNERS),
+        image_shape=(1, _LOW_DOSE_SIDE, _LOW_DOSE_SIDE),
     )
 
 

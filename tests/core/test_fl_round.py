@@ -92,5 +92,5 @@ def test_an_admission_that_cannot_be_is_refused(times_median: float, class_loss:
 def test_pooled_data_teach_more_than_one_hospital_alone() -> None:
     start = initial_weights(SPEC, 1)
     found = baselines(SPEC, start, COHORT, TRAINING, 10, "balanced-accuracy")
-    assert found.keys() == {"global", "local", "pooled"}
+    assert found.keys() == {"global", "local", "local_with_global", "pooled"}
     assert found["pooled"] >= found["local"] >= 850_000
