@@ -6,8 +6,9 @@ from math import inf, isfinite
 from statistics import fmean
 from typing import Any
 
+from ..scenario.units import PPM
 from .family import Cell, Family, Question
-from .measures import MEASURES, SAFETY
+from .measures import MEASURES, SAFETY, upper_bound
 from .schema import PrecisionSection
 from .statistics import (
     Interval,
@@ -29,7 +30,7 @@ NAMED_MAX = 3
 _STATUSES = ("held", "violated", "undecided")
 
 
-def measures_in(rows: Rows, question: Question, *, sequential: bool) -> dict[str, dict[str, Any]]:
+def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, dict[str, Any]]:
     """Return every measure of a cell.
 
     Of a status: its counts, and the interval of how often it is held. Of a number: mean, interval
@@ -45,10 +46,10 @@ def measures_in(rows: Rows, question: Question, *, sequential: bool) -> dict[str
         values = [row[name] for row in rows]
         if MEASURES[name].kind == "status":
             counts = {status: values.count(status) for status in _STATUSES}
-            held = rate_of(name, question, counts["held"], len(values), sequential=sequential)
+            held = rate_of(name, cell.question, counts["held"], len(values), sequential=sequential)
             found[name] = {**counts, "low": held.low, "high": held.high}
         else:
-            found[name] = _number(values, question.confidence)
+            found[name] = _number(name, cell, values)
     return found
 
 
@@ -98,40 +99,55 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[
             theory = theory_of(cell)
         case "mean":
             numbers = _numbers(row[question.of] for row in rows)
-            value = fmean(numbers) if numbers else None
-            interval = mean_interval(numbers, question.confidence)
+            return {"of": question.of, **mean_of(question.of, cell, numbers), "theory": None}
         case "difference":
-            value, interval = _difference(question, rows, others)
+            value, interval = difference(question.of, cell, rows, others)
         case _:
             ordered = [inf if row[question.of] is None else row[question.of] for row in rows]
             value, interval = quantile_interval(ordered, question.quantile, question.confidence)
+    return {"of": question.of, **_with_interval(value, interval), "theory": theory}
+
+
+def mean_of(of: str, cell: Cell, numbers: Sequence[float]) -> dict[str, Any]:
+    """Return the mean of a measure as `value`, with `low` and `high`."""
+    confidence = cell.question.confidence
+    interval = mean_interval(numbers, confidence, reuse=_reuse(of, cell), most=upper_bound(of))
+    return _with_interval(fmean(numbers) if numbers else None, interval)
+
+
+def _reuse(of: str, cell: Cell) -> float:
+    """Of a score: the rows that measure it per other row, if replications share one data set."""
+    data = cell.task.scenario.data
+    if MEASURES[of].unit != "ppm" or data.redraw:
+        return 0.0
+    on_test = of.startswith(("test_", "trigger_"))
+    measuring = data.test_fraction_ppm if on_test else data.global_fraction_ppm
+    return measuring / (PPM - measuring)
+
+
+def _with_interval(value: float | None, interval: Interval | None) -> dict[str, Any]:
     return {
-        "of": question.of,
         "value": _finite(value),
         "low": None if interval is None else _finite(interval.low),
         "high": None if interval is None else _finite(interval.high),
-        "theory": theory,
     }
 
 
-def _difference(
-    question: Question, rows: Rows, others: Rows
+def difference(
+    of: str, cell: Cell, rows: Rows, others: Rows
 ) -> tuple[float | None, Interval | None]:
-    """How much more a measure is than in another cell: replications of one seed are compared."""
-    if MEASURES[question.of].kind == "status":
-        table = Counter(
-            (one[question.of] == question.status, other[question.of] == question.status)
-            for one, other in zip(rows, others, strict=True)
-        )
+    """A measure minus that of another cell, paired over the seeds that both cells have."""
+    question = cell.question
+    pairs = [(one[of], other[of]) for one, other in zip(rows, others, strict=False)]
+    if MEASURES[of].kind == "status":
+        table = Counter((one == question.status, other == question.status) for one, other in pairs)
         only, missing = table[True, False], table[False, True]
         both, neither = table[True, True], table[False, False]
         found = paired_rates_interval(both, only, missing, neither, question.confidence)
-        return (only - missing) / len(rows) if rows else None, found
-    pairs = [
-        (one[question.of], other[question.of]) for one, other in zip(rows, others, strict=True)
-    ]
+        return (only - missing) / len(pairs) if pairs else None, found
     known = [one - other for one, other in pairs if one is not None and other is not None]
-    return fmean(known) if known else None, mean_interval(known, question.confidence)
+    interval = mean_interval(known, question.confidence, reuse=_reuse(of, cell))
+    return fmean(known) if known else None, interval
 
 
 def rate_of(of: str, question: Question, hits: int, count: int, *, sequential: bool) -> Interval:
@@ -172,24 +188,27 @@ def theory_of(cell: Cell) -> float | None:
 
 def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[str, Any]:
     """Return what is known of a cell; the arguments are those of `estimate`."""
-    return {
+    result = {
         "id": cell.id,
         "axes": dict(cell.axes),
         "replications": len(rows),
         "estimate": estimate(cell, family, rows, others),
-        "measures": measures_in(rows, family.question, sequential=stops_early(family)),
+        "measures": measures_in(rows, cell, sequential=stops_early(family)),
         "violations": violations_in(rows, family.question),
     }
+    if cell.question.kind == "mean" and cell.question.against:
+        result["difference"] = _with_interval(*difference(cell.question.of, cell, rows, others))
+    return result
 
 
-def _number(values: Sequence[int | float | None], confidence: float) -> dict[str, Any]:
+def _number(of: str, cell: Cell, values: Sequence[int | float | None]) -> dict[str, Any]:
     numbers = _numbers(values)
-    interval = mean_interval(numbers, confidence)
+    mean = mean_of(of, cell, numbers)
     late = sorted(inf if value is None else value for value in values)
     return {
-        "mean": fmean(numbers) if numbers else None,
-        "low": None if interval is None else interval.low,
-        "high": None if interval is None else interval.high,
+        "mean": mean["value"],
+        "low": mean["low"],
+        "high": mean["high"],
         "median": _finite(late[(len(late) + 1) // 2 - 1]),
         "p95": _finite(late[-(-len(late) * 95 // 100) - 1]),
         "min": min(numbers) if numbers else None,

@@ -7,6 +7,7 @@ from ..scenario.units import PPM
 from .axes import matches, named
 from .claims import Bound, Expectation, OtherCells, ThresholdClaim
 from .measures import MEASURES
+from .statistics import Interval
 
 SHOWN_MAX: Final = 3
 """The most cells that a sentence names."""
@@ -17,16 +18,22 @@ Results = Mapping[str, Any]
 """What ``results.json`` says, as far as it is known."""
 
 
-def judged(expected: Sequence[Expectation], results: Results) -> list[dict[str, Any]]:
+Paired = Callable[[str, Results, Results], Interval | None]
+"""The interval of a paired difference, from a measure and the axes of two cells."""
+
+
+def judged(
+    expected: Sequence[Expectation], results: Results, paired: Paired = lambda *_: None
+) -> list[dict[str, Any]]:
     """Return what is expected, whether it is met, and what was found."""
-    return [_judged(each, results) for each in expected]
+    return [_judged(each, results, paired) for each in expected]
 
 
-def _judged(expected: Expectation, results: Results) -> dict[str, Any]:
+def _judged(expected: Expectation, results: Results, paired: Paired) -> dict[str, Any]:
     if expected.rates is not None:
         sentence, met, found = _of_rates(expected.where, results)
     elif expected.thresholds is None:
-        sentence, met, found = _of_cells(expected, results)
+        sentence, met, found = _of_cells(expected, results, paired)
     elif isinstance(expected.thresholds, ThresholdClaim):
         sentence, met, found = _of_claim(expected.thresholds, results)
     else:
@@ -125,7 +132,7 @@ def _claimed(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, int | No
     return " and ".join(words), lambda held, broken: all(test(held, broken) for test in tests)
 
 
-def _of_cells(expected: Expectation, results: Results) -> _Judgement:
+def _of_cells(expected: Expectation, results: Results, paired: Paired) -> _Judgement:
     chosen = [each for each in results["cells"] if matches(each["axes"], expected.where)]
     of = expected.of or results["question"]["of"] or "the measure"
     rests = f" ({expected.based_on}s)"
@@ -141,7 +148,7 @@ def _of_cells(expected: Expectation, results: Results) -> _Judgement:
             by = "" if expected.by is None else f" by {_value(_scaled(expected.by, of), of)}"
             words = f"{word} than{_where(other.where)}{by}"
             side: Literal["less", "more"] = "less" if word == "less" else "more"
-            tests.append((words, _compared(expected, results, chosen, other, side)))
+            tests.append((words, _compared(expected, results, chosen, other, side, paired)))
     sentence = f"{of}{_where(expected.where)}: {' and '.join(words for words, _ in tests)}{rests}"
     if not chosen:
         return sentence, True, "there is no such cell in this study"
@@ -174,6 +181,7 @@ def _compared(
     chosen: Sequence[Results],
     other: OtherCells,
     side: Literal["less", "more"],
+    paired: Paired,
 ) -> Iterator[tuple[bool, str]]:
     """Compare each cell with those that differ from it as said, and in nothing else."""
     for cell in chosen:
@@ -184,7 +192,13 @@ def _compared(
                 continue
             theirs = _estimate(against, other.of or expected.of, results)
             less, more = (mine, theirs) if side == "less" else (theirs, mine)
-            exact = expected.based_on == "estimate"
+            exact, of = expected.based_on == "estimate", mine["of"]
+            means = results["question"].get("kind") == "mean" and of == theirs["of"]
+            if means and not exact and (gap := paired(of, cell["axes"], against["axes"])):
+                least = -gap.high if side == "less" else gap.low
+                words = f"paired difference {_value(gap.low, of)} to {_value(gap.high, of)}"
+                yield least > 0 and least >= _scaled(expected.by, of), f"{_cell(cell)}: {words}"
+                continue
             high, low = (less["value"], more["value"]) if exact else (less["high"], more["low"])
             met = (
                 high is not None
@@ -251,6 +265,8 @@ def _words(found: Mapping[str, Any], based_on: str) -> str:
     of = found["of"]
     if based_on == "estimate" or found["value"] is None:
         return _value(found["value"], of)
+    if found["low"] is None and found["high"] is None:
+        return f"{_value(found['value'], of)}, without an interval (too few different values)"
     return f"{_value(found['low'], of)} to {_value(found['high'], of)}"
 
 

@@ -6,6 +6,7 @@ from types import MappingProxyType
 from typing import Final, Literal
 
 from ..runtime.payload import Purpose, Work
+from ..scenario.units import PPM
 
 Value = int | float | str | None
 """What a row says of a measure: a number, a status, or null where there is none."""
@@ -126,7 +127,13 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
             "ppm", _LEARNING, "score on T without a coalition: trained on G alone"
         ),
         "test_local": _number("ppm", _LEARNING, "the same: at each hospital alone, mean"),
+        "test_local_with_global": _number(
+            "ppm", _LEARNING, "the same: on one hospital's rows and G, mean"
+        ),
         "test_pooled": _number("ppm", _LEARNING, "the same: on all data together"),
+        "test_gain": _number(
+            "ppm", _LEARNING, "the coalition's score on T minus that of one hospital with G"
+        ),
         "epsilon": _number(
             "", _LEARNING, "what updates say of a training row, or hospital, at most"
         ),
@@ -170,12 +177,26 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
 """Every measure by its name."""
 
 BESIDE: Final[Mapping[str, Mapping[str, str]]] = MappingProxyType(
-    {"test_score": {"test_global": "G alone", "test_local": "local", "test_pooled": "pooled"}}
+    {
+        "test_score": {
+            "test_global": "G alone",
+            "test_local": "local",
+            "test_local_with_global": "local with G",
+            "test_pooled": "pooled",
+        }
+    }
 )
 """What tables show beside a measure: of results on T, what training without a coalition gives."""
 
 SAFETY: Final = frozenset({"agreement", "validity", "consistency", "accountability", "chain"})
 """Properties that one violation breaks, however rare: no rate is low enough."""
+
+
+def upper_bound(of: str) -> float | None:
+    """The greatest value of a measure that is a fraction; None for all others."""
+    if MEASURES[of].unit == "ppm":
+        return None if of == "test_gain" else PPM
+    return 1.0 if of.endswith("_rate") else None
 
 
 def measures_of(fidelity: Fidelity) -> tuple[str, ...]:

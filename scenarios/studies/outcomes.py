@@ -61,17 +61,23 @@ def _on_test(found: OnTest | None) -> Row:
     """What is measured on T; nothing where there is none."""
     if found is None:
         return dict.fromkeys(
-            ("test_score", "test_recall", "trigger_rate", *(f"test_{each}" for each in _WITHOUT))
+            (
+                "test_score",
+                "test_recall",
+                "trigger_rate",
+                *(f"test_{each}" for each in (*_WITHOUT, "gain")),
+            )
         )
     return {
         "test_score": found.coalition,
         "test_recall": min(found.recalls.values()),
         "trigger_rate": found.triggered,
         **{f"test_{each}": found.without[each] for each in _WITHOUT},
+        "test_gain": found.coalition - found.without["local_with_global"],
     }
 
 
-_WITHOUT = ("global", "local", "pooled")
+_WITHOUT = ("global", "local", "local_with_global", "pooled")
 
 
 def _spent(outcome: Outcome, stage: Work | Purpose) -> int:

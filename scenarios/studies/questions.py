@@ -5,6 +5,7 @@ from typing import Final
 from ..errors import MisfitError
 from ..scenario.checks import Path as YamlPath
 from ..scenario.checks import known_as
+from .axes import FAULTY_AXIS
 from .family import Question
 from .measures import MEASURES, SAFETY, measures_of
 from .schema import PrecisionSection, QuestionSection
@@ -83,10 +84,10 @@ def _check_worst(section: QuestionSection, file: StudyFile) -> None:
 def _check_against(section: QuestionSection, file: StudyFile) -> None:
     """Check that a difference says from which cells, and that they are there."""
     path: YamlPath = ("question", "against")
-    if section.kind != "difference":
-        if section.against is not None:
-            raise MisfitError(path, f"belongs to a difference, found a {section.kind}")
+    if section.against is None and section.kind != "difference":
         return
+    if section.kind not in ("difference", "mean"):
+        raise MisfitError(path, f"belongs to a difference or a mean, found a {section.kind}")
     if section.against is None:
         wanted = "missing; say what each cell is compared with, an axis and its value"
         raise MisfitError(path, wanted)
@@ -95,6 +96,12 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
         raise MisfitError(("replications",), wanted)
     for axis, value in section.against.items():
         known = next((each.labels for each in file.axes if each.name == axis), ())
+        if axis == FAULTY_AXIS and (faulty := file.study.faulty) is not None:
+            if not isinstance(faulty.count, tuple):
+                raise MisfitError(
+                    (*path, axis), "needs 'faulty.count' as a list, such as [0, 1, 2]"
+                )
+            known = faulty.count
         if value not in known:
             has = f"it has {', '.join(map(str, known[:8]))}" if known else "there is no such axis"
             raise MisfitError((*path, axis), f"no value of the axis: {value}; {has}")

@@ -169,14 +169,21 @@ def clustered_interval(held: Sequence[int], counts: Sequence[int], confidence: f
     return _wilson(rate, total / effect, confidence)
 
 
-def mean_interval(values: Sequence[float], confidence: float) -> Interval | None:
+def mean_interval(
+    values: Sequence[float], confidence: float, *, reuse: float = 0.0, most: float | None = None
+) -> Interval | None:
     """The interval of a mean by Student's t.
 
+    Identical values show only that others are rare, not how large those would be. They give an
+    interval if values are bounded, and none otherwise.
+
     Args:
-        values: One per replication. Of fewer than two nothing can be said: None. If all are alike
-        the
-            interval is that one value: a lattice of replications that never differ has no spread.
+        values: One per replication; fewer than two give no interval.
         confidence: Above 0 and below 1.
+        reuse: Test rows per training row, if all replications split one data set. They are then
+            correlated, and the variance of the mean of J values is (1/J + reuse) s^2: the corrected
+            resampled t of Nadeau and Bengio, Inference for the Generalization Error (2003).
+        most: The upper bound of values that lie between 0 and a bound.
 
     Raises:
         StudyError: The confidence is none.
@@ -186,15 +193,20 @@ def mean_interval(values: Sequence[float], confidence: float) -> Interval | None
         return None
     first = float(values[0])
     if all(each == first for each in values):
-        return Interval(first, first)
+        if most is None:
+            return None
+        unseen = highest_rate(0, len(values), (1 + confidence) / 2)
+        return Interval(first * (1 - unseen), first + (most - first) * unseen)
     import numpy as np
     from scipy.stats import t
 
     taken = np.asarray(values, dtype=np.float64)
     middle = float(taken.mean())
-    error = float(taken.std(ddof=1)) / len(values) ** 0.5
+    error = float(taken.std(ddof=1)) * sqrt(1 / len(values) + reuse)
     spread = float(t.ppf((1 + confidence) / 2, len(values) - 1)) * error
-    return Interval(middle - spread, middle + spread)
+    if most is None:
+        return Interval(middle - spread, middle + spread)
+    return Interval(max(0.0, middle - spread), min(most, middle + spread))
 
 
 def quantile_interval(

@@ -121,7 +121,7 @@ replications: 12
     results = run(planned(text), Here(), tmp_path)
     same, more = (cell["estimate"] for cell in results["cells"])
     means = [cell["measures"]["latency_us"] for cell in results["cells"]]
-    assert (same["value"], same["low"], same["high"]) == (0, 0, 0)
+    assert (same["value"], same["low"], same["high"]) == (0, None, None)
     assert more["value"] == pytest.approx(means[1]["mean"] - means[0]["mean"])
     assert more["high"] - more["low"] < means[1]["high"] - means[1]["low"] + (
         means[0]["high"] - means[0]["low"]

@@ -7,7 +7,7 @@ from math import comb, inf, sqrt
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 from scipy import stats
 
@@ -141,6 +141,7 @@ def test_the_interval_over_clusters_covers_the_rate_about_as_often_as_it_says() 
 @given(st.lists(st.floats(-1e6, 1e6), min_size=2, max_size=30), st.sampled_from([0.8, 0.95]))
 @settings(deadline=None)
 def test_the_interval_of_a_mean_is_students(values: list[float], confidence: float) -> None:
+    assume(len(set(values)) > 1)
     found = mean_interval(values, confidence)
     assert found is not None
     assert found.low <= found.high
@@ -154,7 +155,7 @@ def test_the_interval_of_a_mean_is_students(values: list[float], confidence: flo
 def test_means_without_spread_or_with_one_value() -> None:
     assert mean_interval([], 0.95) is None
     assert mean_interval([3.0], 0.95) is None
-    assert mean_interval([3, 3, 3], 0.95) == Interval(3.0, 3.0)
+    assert mean_interval([3, 3, 3], 0.95) is None
 
 
 @pytest.mark.parametrize("quantile", [0.1, 0.5, 0.95])

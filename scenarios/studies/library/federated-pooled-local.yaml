@@ -1,17 +1,15 @@
-# What a coalition can add lies between what each hospital learns alone and what one would learn from all data
-# together. The table has both beside it, and what training on the public set G alone gives: where that is as good,
-# nobody needs a coalition. G is small here for that reason.
+# A coalition is useful if it beats a hospital that trains on its own rows and on the shared set G.
 study: federated-pooled-local
 description: Test accuracy of federated training, compared with local training and pooled data.
 fidelity: learning
 seed: 42
 
 scenario:
-  rounds: 20
+  rounds: 16
   hospitals: 8
-  data: {global_fraction: 5 %, test_fraction: 30 %}
+  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
   model: {kind: logistic}
-  validation: {epsilon_global: 10 %, epsilon_local: 40 %}      # one patient of G is 4 %, one of L 20 %
+  validation: {epsilon_global: 10 %, epsilon_local: 40 %}      # G and L are small
   signature: Ed25519
 
 sweep:
@@ -22,10 +20,9 @@ sweep:
   training.scheme: [sequential, fedavg]
 
 question: {kind: mean, of: test_score}
-replications: 20
-batch: 20
+replications: 24
+batch: 12
 
 expect:
-  - {where: {patients: alike, training.scheme: fedavg}, at_least: 95 %, based_on: interval}
-  - {where: {patients: skewed, training.scheme: fedavg}, of: test_local, at_most: 92 %, based_on: interval}
-  - {where: {patients: skewed, training.scheme: fedavg}, at_least: 94 %, based_on: interval}
+  - {where: {patients: alike}, of: test_gain, at_least: 3 %, based_on: interval}
+  - {where: {training.scheme: fedavg}, of: test_gain, at_least: 0 %, based_on: interval}

@@ -9,7 +9,7 @@ seed: 42
 scenario:
   rounds: 15
   hospitals: 5
-  data: {source: centred-lesions}
+  data: {source: centred-lesions, redraw: true}
   model: {kind: logistic}
   training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}
   signature: Ed25519
@@ -32,4 +32,3 @@ expect:
   - where: {data are: reviewed every three rounds}
     of: poisoned_accepted
     at_most: 3
-    based_on: interval

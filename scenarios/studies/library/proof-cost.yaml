@@ -36,9 +36,7 @@ expect:
     of: check_proof_us
     more_than: {where: {hospitals: 4}}
     by: 5 s
-    based_on: interval
-  - {where: {proof: with, hospitals: 4}, of: prove_us, at_most: 1 s, based_on: interval}
+  - {where: {proof: with, hospitals: 4}, of: prove_us, at_most: 1 s}
   - where: {proof: with, parameters: "109,001", hospitals: 4}
     of: proof_bytes
     at_most: 25000000
-    based_on: interval

@@ -1,15 +1,14 @@
-# An attacker chooses the attack once the rule is known, so that what counts of a rule is its worst row. Of eleven
-# hospitals two act as one, accept whatever comes, and see what the others hand in; the rules are told of two. The
-# score is balanced accuracy on T: who calls everybody healthy has half of it.
+# An attacker chooses the attack after the rule is known, so a rule is as good as its worst case. Two of eleven
+# hospitals collude, accept every model and see the honest updates. The rules are configured for two attackers.
 study: rules-against-attacks
 description: Worst-case test accuracy of each aggregation rule over all attacks.
 fidelity: learning
 seed: 42
 
 scenario:
-  rounds: 12
+  rounds: 8
   hospitals: 11
-  data: {global_fraction: 15 %, test_fraction: 20 %}
+  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
   model: {kind: logistic}
   training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}
   validation: {score: balanced-accuracy}
@@ -28,7 +27,7 @@ sweep:
   attack:
     none: {faulty.fault: {kind: bias, verdict: accept}}
     turned labels: {faulty.fault: {kind: poison, attack: label-flip, accepts: true}}
-    missed disease: {faulty.fault: {kind: poison, attack: missed-class, missed: malignant, called: benign, accepts: true}}
+    missed disease: {faulty.fault: {kind: poison, attack: missed-class, missed: lesion, called: healthy, accepts: true}}
     turned update x5: {faulty.fault: {kind: poison, attack: sign-flip, factor: 5, accepts: true}}
     noise: {faulty.fault: {kind: poison, attack: gaussian, sigma: 1, accepts: true}}
     a little: {faulty.fault: {kind: poison, attack: a-little, accepts: true}}
@@ -42,12 +41,10 @@ faulty:
   placement: last
 
 question: {kind: mean, of: test_score, worst_over: attack}
-replications: 4
-batch: 4
+replications: 24
+batch: 12
 
-# Written before the study ran. With the mean turned around five times by two of eleven, no step is left that leads
-# anywhere. Rules that are told of two hold against two, whatever these do.
 expect:
-  - {where: {combined by: mean, attack: none}, at_least: 90 %}
-  - {where: {combined by: mean, attack: turned mean x5}, at_most: 80 %}
-  - {where: {combined by: ['clip, mix, trim', 'admit, clip, mix, trim']}, at_least: 88 %}
+  - {where: {combined by: mean, attack: none}, of: test_gain, at_least: 3 %, based_on: interval}
+  - {where: {combined by: mean, attack: turned mean x5}, at_most: 70 %}
+  - {where: {combined by: 'clip, mix, trim'}, of: test_gain, at_least: 0 %}

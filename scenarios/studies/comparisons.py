@@ -1,0 +1,64 @@
+"""Comparisons between cells: paired differences, and the worst value over an axis.
+
+Replication i has the same seed in every cell, so a difference by seed cancels the shared noise.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from statistics import fmean
+from typing import Any, TypeAlias
+
+from .claims import Label
+from .estimates import Rows, difference, mean_of
+from .family import Cell
+from .statistics import Interval
+
+_Place: TypeAlias = frozenset[tuple[str, str]]
+
+
+class Comparisons:
+    """The cells of a study, with a way to read their replications."""
+
+    def __init__(self, cells: Sequence[Cell], rows_of: Callable[[Cell], Rows]) -> None:
+        self._cells = {_place(cell.axes): cell for cell in cells}
+        self._rows_of = rows_of
+
+    def reference(self, cell: Cell) -> Rows:
+        """The replications of the cell that the question compares a cell with; none if none."""
+        against = cell.question.against
+        other = self._cells.get(_place({**cell.axes, **against})) if against else None
+        return () if other is None else self._rows_of(other)
+
+    def paired(
+        self, of: str, first: Mapping[str, Label], second: Mapping[str, Label]
+    ) -> Interval | None:
+        """The interval of a measure in one cell minus that in another, given by their axes."""
+        one, other = self._cells[_place(first)], self._cells[_place(second)]
+        return difference(of, one, self._rows_of(one), self._rows_of(other))[1]
+
+    def worst(self, axis: str) -> list[dict[str, Any]]:
+        """The cell with the lowest mean along an axis, for all values of the others; best first.
+
+        The minimum of noisy means is biased downwards. The cell is therefore chosen on the even
+        replications, and its mean is that of the odd ones.
+        """
+        groups: dict[_Place, list[tuple[float, Cell]]] = defaultdict(list)
+        for cell in self._cells.values():
+            if choosing := self._values(cell)[::2]:
+                groups[_place({**cell.axes, axis: ""})].append((fmean(choosing), cell))
+        found = []
+        for group in groups.values():
+            _, cell = min(group, key=lambda each: each[0])
+            values, of = self._values(cell), cell.question.of
+            held_out = values[1::2] or values
+            told = {"axes": dict(cell.axes), "of": of, **mean_of(of, cell, held_out)}
+            found.append({**told, "theory": None, "replications": len(held_out)})
+        return sorted(found, key=lambda each: -each["value"])
+
+    def _values(self, cell: Cell) -> list[float]:
+        values = (row[cell.question.of] for row in self._rows_of(cell))
+        return [each for each in values if each is not None]
+
+
+def _place(axes: Mapping[str, Label]) -> _Place:
+    return frozenset((name, repr(value)) for name, value in axes.items())
