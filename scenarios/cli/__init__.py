@@ -1,5 +1,5 @@
-"""The command ``tclearn``: importing it loads neither torch nor simpy, a command what it needs."""
+"""The command ``tclearn``. Each command loads the libraries it needs only when it runs."""
 
 from .main import main
 
-__all__ = ["compare", "main", "messages", "quorums", "stopping"]
+__all__ = ["main"]

@@ -1,22 +1,24 @@
-"""How far long work is, on stderr: a bar on a terminal, elsewhere a line now and then."""
+"""Progress of long work: a bar on a terminal, an occasional line elsewhere."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from time import monotonic
 from typing import Any, Final
 
 from rich.console import Console
 from rich.progress import (
     BarColumn,
+    MofNCompleteColumn,
     Progress,
     ProgressColumn,
     TaskID,
     TaskProgressColumn,
     TextColumn,
     TimeElapsedColumn,
+    TimeRemainingColumn,
 )
 
-from .messages import say
+from ..system.signals import say
+from ..text.parts import Text
+from ..text.terminal import write
 from .output import console
 
 SILENCE_MAX_S: Final = 60
@@ -32,10 +34,15 @@ class Bar(Progress):
         self._speaks = not moves and not hidden
         self._spoke_s = monotonic()
 
-    def tell(self, line: str) -> None:
+    def tell(self, line: Text) -> None:
         """Print a line above the bar."""
         self._spoke_s = monotonic()
-        self.console.print(line)
+        write(self.console, line)
+
+    def step(self, what: str, done: int = 0, total: int | None = None) -> None:
+        """Show the current step of work that has a single task."""
+        task = self.task_ids[0] if self.task_ids else self.add_task(what, total=total)
+        self.update(task, description=what, completed=done, total=total)
 
     def update(self, task_id: TaskID, **changes: Any) -> None:
         """Change a task as `rich.progress.Progress` does."""
@@ -54,22 +61,25 @@ class Bar(Progress):
             say(f"{task.description}, {task.percentage:.0f} %")
 
 
-@contextmanager
 def progress_bar(
-    *columns: ProgressColumn, terminal: Console | None = None, hidden: bool = False
-) -> Iterator[Bar]:
-    """Show tasks until they are done.
+    *, counted: bool = False, remaining: bool = False, on_stdout: bool = False, hidden: bool = False
+) -> Bar:
+    """Return a context manager that shows tasks until it is left.
 
     Args:
-        columns: What stands behind the bar; how much is done, and the time, if none are given.
-        terminal: Where the bar is, and what is printed above it; stderr if None.
-        hidden: Whether nothing is shown.
+        counted: Show "3/10" instead of a percentage.
+        remaining: Also show an estimate of the remaining time.
+        on_stdout: The lines above the bar are part of the result.
+        hidden: Show nothing.
     """
-    with Bar(
-        TextColumn("{task.description}"),
+    terminal = console(error=not on_stdout)
+    terminal.quiet = hidden
+    return Bar(
+        TextColumn("{task.description}", markup=False),
         BarColumn(bar_width=24),
-        *(columns or (TaskProgressColumn(), TimeElapsedColumn())),
-        terminal=terminal or console(error=True),
+        MofNCompleteColumn() if counted else TaskProgressColumn(),
+        TimeElapsedColumn(),
+        *((TextColumn("left"), TimeRemainingColumn()) if remaining else ()),
+        terminal=terminal,
         hidden=hidden,
-    ) as progress:
-        yield progress
+    )

@@ -2,25 +2,19 @@
 
 import platform
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from importlib.metadata import PackageNotFoundError, requires, version
 from types import MappingProxyType
 from typing import Final
-
-from rich.progress import TimeElapsedColumn
-from rich.table import Table
 
 from tclearn.crypto.errors import ProviderError
 from tclearn.crypto.keys.providers.choice import ProviderStatus, choose
 from tclearn.crypto.keys.signature import Algorithm, providers
 from tclearn.installing import pip_install
 
-from .bar import progress_bar
+from ..text.parts import Output, Part, Table, Text, bad, good, unsure
 from .libraries import MODULES, failures
-from .output import console, quoted, stdout_reserved, write_json
 
-_NOT_READY_STATUS = 2
-"""As of every command that cannot do its work here; 1 says that something was judged and fails."""
 _BUILDS: Final[Mapping[str, Sequence[str]]] = MappingProxyType(
     {"torch": ("--index-url", "https://download.pytorch.org/whl/cpu")}
 )
@@ -40,70 +34,56 @@ PARTS: Final[Mapping[str, str]] = MappingProxyType(
 """The optional parts of the program, and what they are for."""
 
 
-def doctor_command(as_json: bool) -> int:
-    """Print what is installed; status 2 where something is missing that is needed, or broken."""
+def examine() -> Output:
+    """Load every library once, and report what is missing or broken."""
     needed = _packages()
     optional = {part: _packages(part) for part in PARTS}
     everything = needed | {
         name: state for each in optional.values() for name, state in each.items()
     }
-    with stdout_reserved(as_json), progress_bar(TimeElapsedColumn()) as progress:
-        progress.add_task("loading every library once", total=None)
-        found = providers()
-        signer, obstacle = _signer()
-        broken = _broken([name for name, state in everything.items() if state is not None])
+    signers = providers()
+    signer, obstacle = _signer()
+    broken = _broken([name for name, state in everything.items() if state is not None])
     missing = sorted(name for name, state in needed.items() if state is None)
     healthy = signer is not None and not missing and not broken
-    if as_json:
-        write_json(
-            {
-                "healthy": healthy,
-                "python": platform.python_version(),
-                "machine": platform.machine(),
-                "packages": needed,
-                "optional": optional,
-                "missing": missing,
-                "broken": broken,
-                "signer": signer,
-                "obstacle": obstacle,
-                "providers": [_described(each) for each in found],
-            }
-        )
-        return 0 if healthy else _NOT_READY_STATUS
-    out = console()
-    out.print(f"Python {platform.python_version()} on {platform.machine()}\n")
-    out.print(_table(needed, broken))
+    data = {
+        "healthy": healthy,
+        "python": platform.python_version(),
+        "machine": platform.machine(),
+        "packages": needed,
+        "optional": optional,
+        "missing": missing,
+        "broken": broken,
+        "signer": signer,
+        "obstacle": obstacle,
+        "providers": [_described(each) for each in signers],
+    }
+    rows = [
+        (name, (state or bad("missing"), bad("  cannot be loaded") if name in broken else ""))
+        for name, state in needed.items()
+    ]
+    parts: list[Part] = [f"Python {platform.python_version()} on {platform.machine()}", ""]
+    parts.append(Table(("package", "version"), rows))
     if missing:
-        out.print(f"\ninstall what is missing: {quoted(pip_install(*missing))}")
+        parts += ["", f"install what is missing: {pip_install(*missing)}"]
     for part, packages in optional.items():
         if not packages.keys() <= needed.keys():
-            out.print(f"\n{_state_of(part, packages, broken)}")
+            parts += ["", f"{part}, for {PARTS[part]}", _state(packages, broken)]
     for name, reason in broken.items():
         again = pip_install("--force-reinstall", name, *_BUILDS.get(name, ()))
-        out.print(f"\n{name} cannot be loaded: {quoted(reason)}\ninstall it again: {quoted(again)}")
-    _print_providers(found)
-    out.print(f"\n{quoted(obstacle)}" if signer is None else f"\nruns are signed by {signer}")
-    out.print("\n[bold green]ready[/]" if healthy else "\n[bold red]not ready[/]")
-    return 0 if healthy else _NOT_READY_STATUS
+        parts += ["", f"{name} cannot be loaded: {reason}", f"install it again: {again}"]
+    parts += ["", *_providers(signers), "", obstacle or f"runs are signed by {signer}", ""]
+    return Output(
+        [*parts, good("ready") if healthy else bad("not ready")], data, 0 if healthy else 2
+    )
 
 
-def _table(packages: Mapping[str, str | None], broken: Mapping[str, str]) -> Table:
-    table = Table("package", "version", box=None, pad_edge=False)
-    for name, state in packages.items():
-        words = state or "[red]missing[/]"
-        table.add_row(name, f"{words}  [red]cannot be loaded[/]" if name in broken else words)
-    return table
-
-
-def _state_of(part: str, packages: Mapping[str, str | None], broken: Mapping[str, str]) -> str:
-    """An optional part, what it is for, and whether it is there."""
+def _state(packages: Mapping[str, str | None], broken: Mapping[str, str]) -> Text:
     if None in packages.values():
-        state = f"[yellow]not here[/]: {quoted(pip_install(*packages))}"
-    elif broken.keys() & packages.keys():
-        state = "[red]cannot be loaded[/]"
-    else:
-        state = "ready: " + ", ".join(f"{name} {version}" for name, version in packages.items())
-    return f"{part}, for {PARTS[part]}\n  {state}"
+        return unsure("  not installed"), f": {pip_install(*packages)}"
+    if broken.keys() & packages.keys():
+        return bad("  cannot be loaded")
+    return "  ready: " + ", ".join(f"{name} {version}" for name, version in packages.items())
 
 
 def _described(provider: ProviderStatus) -> dict[str, object]:
@@ -116,17 +96,19 @@ def _described(provider: ProviderStatus) -> dict[str, object]:
     }
 
 
-def _print_providers(found: Sequence[ProviderStatus]) -> None:
-    out = console()
-    table = Table("signatures by", "version", "algorithms", box=None, pad_edge=False)
-    for each in found:
-        algorithms = ", ".join(algorithm.value for algorithm in each.algorithms)
-        table.add_row(each.name, each.version or "[yellow]not here[/]", algorithms)
-    out.print()
-    out.print(table)
-    for each in found:
+def _providers(signers: Sequence[ProviderStatus]) -> Iterator[Part]:
+    rows = [
+        (
+            each.name,
+            each.version or unsure("not installed"),
+            ", ".join(algorithm.value for algorithm in each.algorithms),
+        )
+        for each in signers
+    ]
+    yield Table(("signatures by", "version", "algorithms"), rows)
+    for each in signers:
         if each.reason:
-            out.print(f"\n{each.name}: {quoted(each.reason)}")
+            yield from ("", f"{each.name}: {each.reason}")
 
 
 def _broken(names: Sequence[str]) -> dict[str, str]:

@@ -15,7 +15,7 @@ from io import TextIOWrapper
 from types import FrameType
 from typing import Never, TextIO
 
-from .messages import SIGNALS, say
+from ..system.signals import SIGNALS, say
 
 USAGE_STATUS = 2
 """Something the user can mend: input, output, usage."""

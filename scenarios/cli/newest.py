@@ -8,8 +8,8 @@ from typing import Final
 
 from ..errors import ScenarioError
 from ..runs import RUNS_FOLDER
+from ..system.signals import say
 from ..text.shell import command_line, shell_word
-from .messages import say
 
 _SUMMARY_FILE: Final = "run.json"
 
@@ -47,22 +47,24 @@ def newest_runs(count: int, beside: Sequence[Path] = ()) -> Sequence[Path]:
     return found
 
 
-def name_newer(run: Path) -> None:
-    """Say where a newer run is that went to the next number, as this directory was taken."""
+def newer_run_note(run: Path) -> list[str]:
+    """Return a note if a newer run has the same name with a number."""
     place = run.absolute()
     stem = re.sub(r"-\d+$", "", place.name)
     alike = re.compile(rf"{re.escape(stem)}(-\d+)?")
     found = [path for path in _by_age(place.parent) if alike.fullmatch(path.name)]
     if place in found[:-1]:
         newest = shell_word(os.path.relpath(found[-1]))
-        say(f"this was an older run; the newest of its name is {newest}")
+        return [f"this was an older run; the newest of its name is {newest}"]
+    return []
 
 
-def name_numbered(run: Path, scenario: str) -> None:
-    """Say where a run is that went to the next number: the name of its scenario does not tell."""
+def numbered_run_note(run: Path, scenario: str) -> list[str]:
+    """Return a note if a run is not in the directory named after its scenario."""
     if run != RUNS_FOLDER / scenario:
         other, this = (shell_word(str(path)) for path in (RUNS_FOLDER / scenario, run))
-        say(f"{other} is another run; this is {this}")
+        return [f"{other} is another run; this is {this}"]
+    return []
 
 
 def _by_age(folder: Path) -> Sequence[Path]:

@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 from typing import TypeVar
 
 import numpy as np
-from rich.table import Table
 
 from tclearn.crypto.norm_proof import (
     Context,
@@ -27,7 +26,7 @@ from tclearn.crypto.norm_proof.transcript import h_0, h_1
 from tclearn.crypto.norm_proof.wire import encode_proof
 from tclearn.crypto.norm_proof.witness import fill
 
-from .output import console, quoted, write_json
+from ..text.parts import Facts, Output, Table, Text, bad, good
 
 Result = TypeVar("Result")
 
@@ -61,7 +60,7 @@ class Submission:
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
+class Attempt:
     """What became of a submission."""
 
     name: str
@@ -72,7 +71,7 @@ class Verdict:
     """What the verdict took."""
 
 
-def demo(length: int, bound: int, as_json: bool) -> int:
+def demo(length: int, bound: int) -> Output:
     """Prove and verify once, then cheat five times; status 0 if the verdicts are right."""
     params = parameters(max(length, LENGTH_MIN), bound)
     setup_us = _timed(lambda: public_matrices(params))[1]
@@ -84,51 +83,52 @@ def demo(length: int, bound: int, as_json: bool) -> int:
     cheats = [_judge(params, name, sent) for name, sent in _cheats(params, honest).items()]
     right = accepted.reason is None and all(each.reason is not None for each in cheats)
     soundness_bits = security(params).soundness_bits
-    if as_json:
-        write_json(
+    data = {
+        "verdict": "as expected" if right else "not as expected",
+        "length": params.length,
+        "bound": bound,
+        "blocks": params.blocks,
+        "soundness_bits": round(soundness_bits, 1),
+        "setup_us": setup_us,
+        "commit_us": commit_us,
+        "prove_us": prove_us,
+        "verify_us": accepted.time_us,
+        "commitment_size_bytes": len(honest.commitment),
+        "proof_size_bytes": len(honest.proof),
+        "honest": {"accepted": accepted.reason is None, "reason": accepted.reason},
+        "cheats": [
             {
-                "verdict": "as expected" if right else "not as expected",
-                "length": params.length,
-                "bound": bound,
-                "blocks": params.blocks,
-                "soundness_bits": round(soundness_bits, 1),
-                "setup_us": setup_us,
-                "commit_us": commit_us,
-                "prove_us": prove_us,
-                "verify_us": accepted.time_us,
-                "commitment_size_bytes": len(honest.commitment),
-                "proof_size_bytes": len(honest.proof),
-                "honest": {"accepted": accepted.reason is None, "reason": accepted.reason},
-                "cheats": [
-                    {
-                        "name": each.name,
-                        "refused": each.reason is not None,
-                        "reason": each.reason,
-                        "verify_us": each.time_us,
-                    }
-                    for each in cheats
-                ],
+                "name": each.name,
+                "refused": each.reason is not None,
+                "reason": each.reason,
+                "verify_us": each.time_us,
             }
-        )
-        return 0 if right else 1
-    out = console()
-    out.print(
-        f"{params.length:,} integers of norm {bound:,} at most, in blocks of {params.blocks};"
-        f" error 2^-{soundness_bits:.0f} for each hash\n"
+            for each in cheats
+        ],
+    }
+    title = (
+        f"{params.length:,} integers of norm at most {bound:,}, in blocks of {params.blocks};"
+        f" soundness error 2^-{soundness_bits:.0f} per hash query"
     )
     size = len(honest.commitment) + len(honest.proof)
-    out.print(f"set up   {_milliseconds(setup_us)}  once for these parameters")
-    out.print(f"commit   {_milliseconds(commit_us)}  {len(honest.commitment):,} bytes")
-    out.print(f"prove    {_milliseconds(prove_us)}  {len(honest.proof):,} bytes, {size:,} in all")
-    word = "[green]accepted[/]" if accepted.reason is None else "[bold red]refused[/]"
-    out.print(f"verify   {_milliseconds(accepted.time_us)}  {word}\n")
-    table = Table("cheat", "verdict", "time", "because", box=None, pad_edge=False)
-    for each in cheats:
-        word = "[bold red]accepted[/]" if each.reason is None else "[green]refused[/]"
-        reason = quoted((each.reason or "")[:REASON_CHARACTERS])
-        table.add_row(each.name, word, _milliseconds(each.time_us), reason)
-    out.print(table)
-    return 0 if right else 1
+    verdict = good("accepted") if accepted.reason is None else bad("refused")
+    steps: list[tuple[str, Text]] = [
+        ("set up", f"{_milliseconds(setup_us)}  once for these parameters"),
+        ("commit", f"{_milliseconds(commit_us)}  {len(honest.commitment):,} bytes"),
+        ("prove", f"{_milliseconds(prove_us)}  {len(honest.proof):,} bytes, {size:,} in all"),
+        ("verify", (f"{_milliseconds(accepted.time_us)}  ", verdict)),
+    ]
+    rows = [
+        (
+            each.name,
+            bad("accepted") if each.reason is None else good("refused"),
+            _milliseconds(each.time_us),
+            (each.reason or "")[:REASON_CHARACTERS],
+        )
+        for each in cheats
+    ]
+    table = Table(("cheat", "verdict", "time", "because"), rows)
+    return Output([title, "", Facts(steps), "", table], data, 0 if right else 1)
 
 
 def _cheats(params: Params, honest: Submission) -> dict[str, Submission]:
@@ -159,7 +159,7 @@ def _too_long(params: Params) -> Submission:
     return Submission(opening.commitment, proof, _CONTEXT)
 
 
-def _judge(params: Params, name: str, sent: Submission) -> Verdict:
+def _judge(params: Params, name: str, sent: Submission) -> Attempt:
     def reason() -> str | None:
         try:
             verify(params, sent.commitment, sent.proof, sent.context)
@@ -168,7 +168,7 @@ def _judge(params: Params, name: str, sent: Submission) -> Verdict:
         return None
 
     found, time_us = _timed(reason)
-    return Verdict(name, found, time_us)
+    return Attempt(name, found, time_us)
 
 
 def _values(params: Params) -> Ints:

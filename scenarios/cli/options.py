@@ -1,31 +1,13 @@
-"""Arguments and options that several commands share, and the list of commands."""
+"""Arguments and options that several commands share."""
 
 from contextlib import suppress
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import Annotated
 
 import typer
-from typer.core import TyperGroup
 
 from ..scenario.shipped import SCENARIOS, STUDIES
 from .newest import newest_run
-
-SENTENCE_MAX: Final = 200
-"""Characters of a command's sentence in the list; long ones take several lines."""
-
-
-class Commands(TyperGroup):
-    """Lists its commands with a whole sentence each; click would cut them off at the margin."""
-
-    def format_commands(self, ctx: Any, formatter: Any) -> None:
-        """Write the list."""
-        with formatter.section("Commands"):
-            formatter.write_dl(
-                [
-                    (name, self.commands[name].get_short_help_str(SENTENCE_MAX))
-                    for name in self.list_commands(ctx)
-                ]
-            )
 
 
 def complete_scenarios(incomplete: str) -> list[str]:
@@ -57,26 +39,11 @@ def _files(incomplete: str) -> list[str]:
     return []
 
 
-def _allow(context: typer.Context, allowed: bool) -> bool:
-    """Say to all that this command does whether it may run the code of a scenario."""
-    from ..scenario.permission import code_allowed
-
-    context.with_resource(code_allowed(allowed))
-    return allowed
-
-
-AllowCodeOption = Annotated[
-    bool,
-    typer.Option(
-        "--allow-code", callback=_allow, help="Run the Python files that a scenario or study names."
-    ),
-]
-JsonOption = Annotated[bool, typer.Option("--json", help="Print one JSON object on stdout.")]
 ScenarioArgument = Annotated[
     str,
     typer.Argument(
         metavar="SCENARIO",
-        help="A name of `tclearn list`, or the path of a file.",
+        help="A file, or a name from `tclearn list`.",
         autocompletion=complete_scenarios,
     ),
 ]
@@ -98,3 +65,13 @@ NewestRunArgument = Annotated[
         show_default=False,
     ),
 ]
+
+
+SeedOption = Annotated[str | None, typer.Option(metavar="N", help="Short for --set seed=N.")]
+QuietOption = Annotated[bool, typer.Option("--quiet", "-q", help="Print errors only.")]
+GenesisOption = Annotated[Path, typer.Option(help="The first segment of a replica that you trust.")]
+
+
+def with_seed(overrides: list[str] | None, seed: str | None) -> list[str]:
+    """Return the values of ``--set`` and ``--seed`` as one list."""
+    return [*(overrides or ()), *(() if seed is None else (f"seed={seed}",))]

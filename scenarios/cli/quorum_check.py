@@ -7,7 +7,7 @@ from tclearn.crypto.keys.identity import natural
 
 from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
-from .messages import say
+from ..system.signals import say
 
 PATIENCE_S = 2.0
 """How long a run waits for the answer; without one it begins."""

@@ -1,24 +1,19 @@
 """How far a study is: a bar with the remaining time on a terminal, else some lines."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-
-from rich.progress import TaskProgressColumn, TextColumn, TimeElapsedColumn, TimeRemainingColumn
-
 from ..studies.axes import named
+from ..studies.coordinate import Progress
 from ..studies.family import Cell, Family
 from ..studies.plan import Plan
 from ..studies.statistics import probes_max
 from ..studies.stopping import rule_of
 from ..studies.work import Climb, Job, Search, Source
-from .bar import Bar, progress_bar
-from .output import console, quoted
+from .bar import Bar
 
 LINE_COUNT_MAX = 60
 """The most lines of a whole study."""
 
 
-class StudyProgress:
+class StudyProgress(Progress):
     """Counts replications, weighed by what they cost, and says what is found."""
 
     def __init__(self, plan: Plan, progress: Bar) -> None:
@@ -63,17 +58,7 @@ class StudyProgress:
     def _say(self, where: str, what: str) -> None:
         self._results += 1
         if self._results % self._every == 0:
-            self._progress.tell(f"{quoted(where)}: {what}" if where else what)
-
-
-@contextmanager
-def progress_of(plan: Plan, *, hidden: bool) -> Iterator[StudyProgress]:
-    """Show on stderr how far a study is."""
-    terminal = console(error=True)
-    terminal.quiet = hidden
-    columns = (TaskProgressColumn(), TimeElapsedColumn(), TextColumn("left"), TimeRemainingColumn())
-    with progress_bar(*columns, terminal=terminal, hidden=hidden) as progress:
-        yield StudyProgress(plan, progress)
+            self._progress.tell(f"{where}: {what}" if where else what)
 
 
 def _found(search: Search | Climb) -> str:

@@ -1,21 +1,22 @@
 """Audits, comparisons and analyses of quorums that print themselves."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields
 from pathlib import Path
 from typing import Any, TypeVar
 
 from tclearn.ledger.audit import AuditReport, audit_run
 
-from ..cli.compare import run_names, shown_value
-from ..cli.quorums import deadlines, graph_of
 from ..replay.comparison import Comparison, compare
 from ..runs.results import RunResult, load_run
 from ..scenario.given import Source, checked, document_given, is_text
-from ..text.table import Table
+from ..text.markup import Displayable
+from ..text.parts import Facts, Part, bold
+from ..trust.inputs import attribute_named, deadlines, graph_of, time_limit_us
 from ..trust.report import Report, analyse
 from ..trust.scenario import scenario_trust
-from ..trust.words import sentences
+from ..views.compare import comparison_output
+from ..views.quorums import analysis_output
 
 FINDINGS_MAX = 10
 """The most findings of an audit that are printed; the report has all."""
@@ -23,24 +24,10 @@ FINDINGS_MAX = 10
 _Kind = TypeVar("_Kind")
 
 
-class _Printed:
-    """A result that shows a table of itself."""
-
-    def table(self) -> Table:
-        """What is shown."""
-        raise NotImplementedError
-
-    def __repr__(self) -> str:
-        return str(self.table())
-
-    def _repr_html_(self) -> str:
-        return self.table()._repr_html_()
-
-
-class PrintedAudit(_Printed, AuditReport):
+class PrintedAudit(Displayable, AuditReport):
     """An audit."""
 
-    def table(self) -> Table:
+    def parts(self) -> Iterable[Part]:
         """The judgement, the findings, and what was not ruled out."""
         rows = [
             (
@@ -52,28 +39,23 @@ class PrintedAudit(_Printed, AuditReport):
         if len(self.findings) > FINDINGS_MAX:
             rows.append(("", f"and {len(self.findings) - FINDINGS_MAX} findings more"))
         rows += [("not ruled out", each) for each in self.not_ruled_out]
-        return Table(f"Audit, level {self.level.name}: {self.judgement.value}", rows)
+        return [bold(f"Audit, level {self.level.name}: {self.judgement.value}"), Facts(rows)]
 
 
-class PrintedComparison(_Printed, Comparison):
+class PrintedComparison(Displayable, Comparison):
     """Runs side by side."""
 
-    def table(self) -> Table:
-        """A column for each run."""
-        rows = [
-            (line.name, *(shown_value(value, line) for value in line.values))
-            for lines in self.sections.values()
-            for line in lines
-        ]
-        return Table("Runs compared", rows, ("", *run_names(self.runs)))
+    def parts(self) -> Iterable[Part]:
+        """Return what ``tclearn compare`` prints."""
+        return comparison_output(self).parts
 
 
-class PrintedQuorums(_Printed, Report):
-    """Who can halt or split a network."""
+class PrintedQuorums(Displayable, Report):
+    """The nodes that can halt or split a network."""
 
-    def table(self) -> Table:
-        """What was found, a sentence a row."""
-        return Table("Quorums", [(each,) for each in "\n".join(sentences(self)).split("\n")])
+    def parts(self) -> Iterable[Part]:
+        """Return what ``tclearn quorums`` prints."""
+        return analysis_output(self).parts
 
 
 def audited(run: "RunResult | str | Path") -> PrintedAudit:
@@ -98,8 +80,10 @@ def quorums_of(
         graph = scenario_trust(checked(document_given(source)))
     else:
         graph = graph_of(str(source))
-    groups = None if merge_by is None else graph.groups(merge_by)
-    return _as(PrintedQuorums, analyse(graph, deadlines(limit), graph.find(without), groups))
+    groups = None if merge_by is None else graph.groups(attribute_named(merge_by))
+    return _as(
+        PrintedQuorums, analyse(graph, deadlines(time_limit_us(limit)), graph.find(without), groups)
+    )
 
 
 def _as(kind: type[_Kind], found: Any) -> _Kind:

@@ -8,8 +8,6 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from ..cli.messages import say
-from ..cli.stopping import Stop, stop_on_signal
 from ..errors import MisfitError
 from ..runs import RUNS_FOLDER
 from ..runs.results import RunResult
@@ -17,10 +15,13 @@ from ..runs.running import run
 from ..runs.words import repeating, without_places
 from ..scenario.given import Source, checked, document_given, is_text, misfit, name_given
 from ..scenario.own_objects import Settings, as_typed
+from ..system.signals import Stop, say, stop_on_signal
 from ..text.shell import command_line, shell_word
 
 if TYPE_CHECKING:
     from pandas import DataFrame
+
+    from ..studies.results import StudyResults
 
 
 def run_given(
@@ -85,3 +86,29 @@ def _free(place: Path, suffixes: Sequence[str]) -> Path:
 
 def _is_taken(path: Path) -> bool:
     return any(path.iterdir()) if path.is_dir() else path.exists()
+
+
+def study_given(
+    source: str | Path, out: Path, settings: Settings, seed: int | None, workers: int | None
+) -> "StudyResults":
+    """Run a study, or resume it if `out` exists."""
+    from ..studies.plan import plan
+    from ..studies.running import StudyInterruptedError, run_study, study_command
+    from ..studies.source import load
+
+    overrides = as_typed(settings, out)
+    planned = plan(load(source, overrides if seed is None else (*overrides, f"seed={seed}")))
+    repeat = study_command(str(source), overrides, seed, workers=workers)
+    try:
+        with stop_on_signal("stopping; what is computed is kept") as stop:
+            return run_study(
+                planned,
+                out,
+                resume=out.exists(),
+                workers=workers,
+                stopped=stop.asked,
+                repeat=repeat,
+            )
+    except StudyInterruptedError:
+        signal.raise_signal(stop.signal() or signal.SIGINT)
+        raise

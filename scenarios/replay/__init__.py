@@ -19,6 +19,7 @@ __all__ = [
     "audit",
     "audit_by_replay",
     "comparison",
+    "levels",
     "parting",
     "replay",
     "report",

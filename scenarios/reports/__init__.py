@@ -12,7 +12,6 @@ __all__ = [
     "data_dictionary",
     "document",
     "drawing",
-    "markup",
     "measured",
     "page_parts",
     "palette",

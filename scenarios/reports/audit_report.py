@@ -16,11 +16,13 @@ from tclearn.ledger.audit import AuditReport, Judgement, Level
 from tclearn.ledger.audit.charges import Charge, Group, charges, grouped
 from tclearn.ledger.audit.finding import Coverage, Proof
 from tclearn.ledger.audit.subject import Subject
+from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.segments import segment_path
 
+from ..system.files import check_new, check_page, write_new, write_page
+from ..text.markup import PAGE_BEGINNING, Markup, join, tag
 from ..text.shell import command_line, shell_word
 from ..text.words import plural
-from .markup import PAGE_BEGINNING, Markup, join, tag
 
 DIGEST_CHARACTERS: Final = 16
 """Characters of a digest that tables show."""
@@ -283,3 +285,18 @@ def _html_section(section: _Section) -> Markup:
             for words, command in section.commands
         ),
     )
+
+
+def check_report_file(path: Path) -> None:
+    """Raise a `StoreError` before the audit if its report could not be written to this file."""
+    if path.suffix not in (".html", ".md"):
+        raise StoreError(f"{path}: a report is written as .html or .md; name it so with --report")
+    (check_page if path.suffix == ".html" else check_new)(path, "--report")
+
+
+def write_report(path: Path, report: AuditReport, place: Place) -> None:
+    """Write the report as HTML or Markdown, by the suffix of the file."""
+    if path.suffix == ".html":
+        write_page(path, html(report, place), "--report")
+    else:
+        write_new({path: markdown(report, place).encode(errors="backslashreplace")}, "--report")

@@ -13,9 +13,9 @@ from tclearn.ledger.format.notice import Action, EvidenceNotice, MembershipNotic
 from tclearn.ledger.storage.frames import TornTail
 from tclearn.ledger.storage.segments import read_records
 
+from ..text.parts import Role
 from ..text.words import plural, seconds, size
 from .chart import Cell, Table
-from .palette import Role
 
 ROWS_MAX: Final = 1000
 """The most blocks that a page lists: the newest."""

@@ -7,7 +7,7 @@ Colours are roles (`palette`). Texts are plain text.
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
-from .palette import Role
+from ..text.parts import Role
 
 Place: TypeAlias = float | int | str
 """Where something stands on an axis: a number, or the name of a category."""

@@ -3,15 +3,11 @@
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from io import StringIO
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
-from rich.console import Console
-from rich.table import Table
-from rich.text import Text
 
 from tclearn.fl.cohort import Dataset
 from tclearn.fl.cohort.dictionary import Entry, Values
@@ -26,7 +22,8 @@ from ..scenario.data_check import (
     is_data_file,
 )
 from ..scenario.load import load
-from .markup import Markup, join, tag
+from ..text.markup import Displayable
+from ..text.parts import Part, Span, Table, Verbatim
 
 if TYPE_CHECKING:
     from pandas import DataFrame
@@ -48,7 +45,7 @@ class Grid(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True, eq=False, repr=False)
-class DataDictionary:
+class DataDictionary(Displayable):
     """What each column of some data is, and what looks odd; it shows itself."""
 
     check: DataCheck
@@ -86,17 +83,9 @@ class DataDictionary:
         """A first scenario that learns from a table; empty where nothing can be learned."""
         return self.check.first_scenario or ""
 
-    def __repr__(self) -> str:
-        """Return what ``tclearn data check`` prints."""
-        text = StringIO()
-        print_check(self.check, Console(file=text, width=120, highlight=False, soft_wrap=True))
-        return text.getvalue().rstrip()
-
-    def _repr_html_(self) -> str:
-        """Return the same for a notebook."""
-        grids = join(*map(_html, _grids(self.check)))
-        remarks = tag("ul", *(tag("li", each) for each in self.remarks))
-        return join(tag("p", about(self.check.dataset)), grids, remarks, tag("pre", self.scenario))
+    def parts(self) -> Iterator[Part]:
+        """Yield what ``tclearn data check`` prints."""
+        return check_parts(self.check)
 
 
 def check_of(
@@ -126,32 +115,27 @@ def check_of(
     )
 
 
-def print_check(check: DataCheck, console: Console) -> None:
-    """Print a data dictionary."""
-    console.print(Text(about(check.dataset)))
+def check_parts(check: DataCheck) -> Iterator[Part]:
+    """Yield a data dictionary as lines and tables."""
+    yield about(check.dataset)
     for grid in _grids(check):
-        console.print()
-        print_grid(grid, console)
+        yield from ("", aligned(grid))
     if remarks := remarks_of(check):
-        console.print()
-        for remark in remarks:
-            console.print(Text(f"- {_printable(remark)}"))
+        yield from ("", *(f"- {remark}" for remark in remarks))
     if check.first_scenario:
-        console.print(f"\n{check.first_step}\n")
-        console.print(Text(check.first_scenario.rstrip()))
+        yield from ("", *check.first_step.splitlines(), "")
+        yield Verbatim(f"{check.first_scenario.rstrip()}\n")
     elif check.first_scenario is not None:
-        console.print("\nNothing to learn was found; name a column with --set data.label=COLUMN")
+        yield from ("", "Nothing to learn was found; name a column with --set data.label=COLUMN")
 
 
-def print_grid(grid: Grid, console: Console) -> None:
-    """Print a table; columns of whole numbers stand to the right."""
-    table = Table(box=None, pad_edge=False)
-    for name, cells in zip(grid.head, zip(*grid.rows, strict=True), strict=True):
-        whole = all(map(str.isdecimal, cells))
-        table.add_column(_text(name), justify="right" if whole else "left")
-    for row in grid.rows:
-        table.add_row(*map(_text, row))
-    console.print(table)
+def aligned(grid: Grid) -> Table:
+    """Shorten long cells, and right-align columns of integers."""
+    whole = [all(map(str.isdecimal, cells)) for cells in zip(*grid.rows, strict=True)]
+    rows = [
+        [Span(shown(cell), number=whole[at]) for at, cell in enumerate(row)] for row in grid.rows
+    ]
+    return Table(list(map(shown, grid.head)), rows)
 
 
 def as_json(check: DataCheck) -> dict[str, Any]:
@@ -194,7 +178,7 @@ def about(dataset: Dataset) -> str:
     if dataset.image_shape:
         channels, height, width = dataset.image_shape
         columns = f"images of {height} x {width}" + (f" in {channels} colours" * (channels > 1))
-    return _printable(f"{dataset.name}: {len(dataset)} rows{again}, {columns}{whose}")
+    return f"{dataset.name}: {len(dataset)} rows{again}, {columns}{whose}"
 
 
 def rows_by_site(dataset: Dataset) -> Mapping[str, Any]:
@@ -274,17 +258,3 @@ def _gaps(entry: Entry) -> str:
         return str(entry.values.gaps)
     words = [f"{repr(word) if word else 'empty'}" for word in entry.gap_words]
     return f"{entry.values.gaps} ({', '.join(words[:NAMES_MAX])})"
-
-
-def _html(grid: Grid) -> Markup:
-    head = tag("tr", *(tag("th", each) for each in grid.head))
-    rows = (tag("tr", *(tag("td", each) for each in row)) for row in grid.rows)
-    return tag("table", tag("thead", head), tag("tbody", *rows))
-
-
-def _text(cell: str) -> Text:
-    return Text(shown(cell))
-
-
-def _printable(text: str) -> str:
-    return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)

@@ -11,10 +11,10 @@ from hashlib import sha256
 from importlib.resources import files
 from typing import Any, Final
 
+from ..text.markup import PAGE_BEGINNING, Markup, join, tag
 from .animation import AnimationPart
 from .chart import BarChart, Cell, Chart, Graph, HeatMap, LineChart, Table
 from .drawing import svg
-from .markup import PAGE_BEGINNING, Markup, join, tag
 from .page_parts import Absent, Choice, Page, Part, Section, Verdict
 from .palette import KINDS, PALETTE
 from .trust_player import TrustPart

@@ -5,27 +5,9 @@ stand out from the ground; who does not tell them apart has symbols and words be
 """
 
 from collections.abc import Mapping
-from typing import Final, Literal, TypeAlias
+from typing import Final
 
-Role: TypeAlias = Literal[
-    "accepted",
-    "rejected",
-    "undecided",
-    "global",
-    "local",
-    "neutral",
-    "faint",
-    "text",
-    "series-1",
-    "series-2",
-    "series-3",
-    "series-4",
-    "series-5",
-    "series-6",
-    "series-7",
-    "series-8",
-]
-"""What a colour means."""
+from ..text.parts import Role
 
 PALETTE: Final[Mapping[Role, tuple[str, str]]] = {
     "accepted": ("#008563", "#3ccfa2"),

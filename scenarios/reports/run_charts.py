@@ -6,10 +6,11 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Literal
 
 from ..runs.results import RunResult
+from ..text.parts import Role
 from ..text.words import duration, percent, plural, size
 from .chart import Axis, Band, BarChart, Bars, HeatMap, Line, LineChart
 from .page_parts import Part
-from .palette import Role, series
+from .palette import series
 from .setup_part import bands
 
 if TYPE_CHECKING:

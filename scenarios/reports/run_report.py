@@ -15,6 +15,7 @@ from ..runs.results import RunResult
 from ..runs.summary import FAILED, RUNNING, Summary
 from ..runtime.findings import Ending
 from ..scenario.scenario import Scenario
+from ..text.parts import Role
 from ..text.words import percent, plural, privacy_words, seconds
 from .animation import AnimationPart, gather
 from .audit_part import audit_section
@@ -23,7 +24,6 @@ from .blocks import Replica, blocks_table, read_replica
 from .chart import Cell, Table
 from .measured import Measured, measure
 from .page_parts import Absent, Page, Part, Section, Verdict
-from .palette import Role
 from .run_charts import judgement_charts, learning_charts, traffic_charts
 from .screening_part import screening_section
 from .security_charts import security_parts

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
+from ..text.parts import Role
 from .chart import Axis, BarChart, Bars, Cell, Table
 from .dimensions import Dimension, dimensions
 from .measured import Measured
 from .page_parts import Part
-from .palette import Role
 from .principles import Check, Cover, Principle, principles
 
 _COVERS: dict[Cover, tuple[str, Role]] = {

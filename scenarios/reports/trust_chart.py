@@ -12,9 +12,9 @@ from ..adversaries import lying_hospitals, stopping_hospitals
 from ..scenario.faults import Crash, Poison
 from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
+from ..text.parts import Role
 from .blocks import Replica, excluded
 from .chart import Cell, Graph, Point, Symbol, Table
-from .palette import Role
 
 FORCES_MAX: Final = 150
 """The most nodes that are laid out by whom they trust; more stand on a circle."""

@@ -10,7 +10,7 @@ from typing import Any, Final
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
 from tclearn.crypto.keys.identity import NodeId
 
-from .palette import Role
+from ..text.parts import Role
 
 NODES_MAX: Final = 100
 """The most nodes that are played with."""

@@ -6,8 +6,10 @@ from typing import Final
 __all__ = [
     "RUNS_FOLDER",
     "anchoring",
+    "audit_files",
     "errors",
     "frame",
+    "history",
     "inputs",
     "metrics",
     "models",
@@ -15,6 +17,7 @@ __all__ = [
     "results",
     "resuming",
     "running",
+    "screening",
     "summary",
     "walk",
     "words",

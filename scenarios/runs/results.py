@@ -15,11 +15,13 @@ from ..errors import ScenarioError
 from ..runtime.directory import METRICS_FOLDER, SCENARIO_FILE, TRACE_FILE
 from ..runtime.findings import WHOLE
 from ..scenario.scenario import Scenario
+from ..text.markup import Displayable
+from ..text.parts import Part
 from .errors import ReportError
 from .recorded import unpacked
 from .summary import Summary, read_stated, summary_of
 from .tables import COLUMNS
-from .words import table_of
+from .words import overview
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -30,7 +32,7 @@ LINE_SIZE_MAX = 2**20
 """The longest line of a trace, in bytes."""
 
 
-class RunResult:
+class RunResult(Displayable):
     """What one run left; a table is read when it is first asked for.
 
     The tables and their columns are described in ``docs/outputs.md``. Scores are in millionths,
@@ -60,11 +62,9 @@ class RunResult:
         self._scenario = scenario
         self._tables: dict[str, pd.DataFrame] = {}
 
-    def __repr__(self) -> str:
-        return str(table_of(self.path, self.facts))
-
-    def _repr_html_(self) -> str:
-        return table_of(self.path, self.facts)._repr_html_()
+    def parts(self) -> list[Part]:
+        """Return the run in a few lines."""
+        return overview(self.path, self.facts)
 
     @property
     def scenario(self) -> Scenario:

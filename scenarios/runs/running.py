@@ -16,10 +16,19 @@ from math import isfinite
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
+from tclearn.crypto.keys.algorithm import Algorithm
+from tclearn.crypto.keys.providers.choice import choose
 from tclearn.ledger.errors import StoreError
 
+from ..coalition.costs import load_profile
 from ..runtime.barrier import Barrier
-from ..runtime.directory import SCENARIO_FILE, RunDirectory, make_default_directory, replica_name
+from ..runtime.directory import (
+    SCENARIO_FILE,
+    RunDirectory,
+    check_writable,
+    make_default_directory,
+    replica_name,
+)
 from ..runtime.findings import Ending
 from ..scenario.provenance import provenance
 from ..scenario.scenario import Scenario
@@ -75,6 +84,15 @@ class _Never:
 
 def _never() -> AbstractContextManager[Stop]:
     return nullcontext(_Never())
+
+
+def check_ready(scenario: Scenario, out: Path | None) -> None:
+    """Raise the errors of `run` that can be found without loading torch, which takes seconds."""
+    check_writable(out or RUNS_FOLDER)
+    if out is not None:
+        RunDirectory(out).check_free()
+    load_profile(scenario.costs)
+    choose(Algorithm(scenario.signature))
 
 
 def run(

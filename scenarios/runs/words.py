@@ -6,7 +6,7 @@ from pathlib import Path
 from ..runtime.findings import Ending
 from ..scenario.load import brings_code
 from ..scenario.scenario import Scenario
-from ..text.table import Table
+from ..text.parts import Facts, Part, bold
 from ..text.words import percent, privacy_words, seconds
 from .summary import FAILED, RUNNING, Judged, Summary
 
@@ -18,13 +18,13 @@ _ENDS = {
 _LEARNERS = ("coalition", "global", "local", "pooled")
 
 
-def table_of(run: Path, facts: Summary) -> Table:
+def overview(run: Path, facts: Summary) -> list[Part]:
     """A run in a few lines."""
     rows = [("status", _status(facts))]
     rows += [(name, _judged(each)) for name, each in (facts.verdicts or {}).items()]
     rows += measured(facts)
     rows.append(("directory", str(run)))
-    return Table(f"Run of {facts.scenario or 'a scenario'}, seed {facts.seed}", rows)
+    return [bold(f"Run of {facts.scenario or 'a scenario'}, seed {facts.seed}"), Facts(rows)]
 
 
 def _status(facts: Summary) -> str:

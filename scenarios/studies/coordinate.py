@@ -7,7 +7,7 @@ progress alone. What is decided is decided by ``work``; here is only who compute
 from collections.abc import Callable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
-from typing import Final, Protocol
+from typing import Final
 
 from .axes import named
 from .cell import Answer, check_versions, versions
@@ -22,8 +22,8 @@ POLL_S: Final = 0.2
 """How often a signal is looked for while workers compute, in seconds."""
 
 
-class Progress(Protocol):
-    """Who is told how far a study is."""
+class Progress:
+    """Receives the progress of a study. This base class ignores it."""
 
     def replications(self, cell: Cell, count: int) -> None:
         """So many replications of a cell were computed, or found in the directory."""

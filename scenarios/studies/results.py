@@ -3,21 +3,25 @@
 import json
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from warnings import warn
-
-import pandas as pd
 
 from tclearn.ledger.errors import StoreError
 
 from ..runs.errors import ReportError
+from ..text.markup import Displayable
+from ..text.parts import Part
 from .store import CELLS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
+from .tables import result_parts
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 CELL_SIZE_MAX = 2**30
 """The largest file of a cell, in bytes."""
 
 
-class StudyResults:
+class StudyResults(Displayable):
     """What one study found; a table is made when it is first asked for.
 
     The tables and their columns are described in ``docs/studies.md``. Every table has a column for
@@ -33,13 +37,22 @@ class StudyResults:
         """The axes, in order."""
         self._replications: pd.DataFrame | None = None
 
+    def parts(self) -> Iterator[Part]:
+        """Yield what ``tclearn study`` prints."""
+        return result_parts(self.summary, self.path)
+
+    @property
+    def decided(self) -> bool:
+        """Whether the replications sufficed to decide every threshold."""
+        return all(each["decided"] for each in self.summary["thresholds"])
+
     @property
     def as_expected(self) -> bool:
         """Whether everything came out that the author expects."""
         return bool(self.summary["as_expected"])
 
     @property
-    def cells(self) -> pd.DataFrame:
+    def cells(self) -> "pd.DataFrame":
         """One row per cell.
 
         Its id, axes and replications; the estimate of the question with its interval and theory
@@ -53,10 +66,10 @@ class StudyResults:
             for name, values in cell["measures"].items():
                 row |= {f"{name}.{key}": value for key, value in values.items()}
             rows.append(row)
-        return pd.DataFrame(rows)
+        return _frame(rows)
 
     @property
-    def thresholds(self) -> pd.DataFrame:
+    def thresholds(self) -> "pd.DataFrame":
         """One row per threshold; none where the question is another.
 
         Its axes, ``of``, ``hospitals``, ``located`` and ``located_fraction``, ``held`` and
@@ -68,18 +81,18 @@ class StudyResults:
             rest = {key: each[key] for key in each if key not in _NOT_FLAT}
             held, broken = each["interval"]
             rows.append({**each["axes"], **rest, "held": held, "broken": broken})
-        table = pd.DataFrame(rows)
+        table = _frame(rows)
         for column in _WHOLE & set(table.columns):
             table[column] = table[column].astype("Int64")
         return table
 
     @property
-    def probes(self) -> pd.DataFrame:
+    def probes(self) -> "pd.DataFrame":
         """One row per probe of a threshold, with the interval of its rate.
 
         Its axes, ``faulty``, in how many of the ``replications`` it ``held``, ``low``, ``high``.
         """
-        return pd.DataFrame(
+        return _frame(
             [
                 {**each["axes"], **probe}
                 for each in self.summary["thresholds"]
@@ -88,7 +101,7 @@ class StudyResults:
         )
 
     @property
-    def replications(self) -> pd.DataFrame:
+    def replications(self) -> "pd.DataFrame":
         """One row per replication.
 
         The axes of its cell, ``cell``, ``replication``, ``seed``, and every measure.
@@ -98,11 +111,11 @@ class StudyResults:
         """
         if self._replications is None:
             rows = [row for cell in self.summary["cells"] for row in self._rows(cell)]
-            self._replications = pd.DataFrame(rows)
+            self._replications = _frame(rows)
         return self._replications
 
     @property
-    def replicas(self) -> pd.DataFrame:
+    def replicas(self) -> "pd.DataFrame":
         """The old name of `replications`, with its number in the column ``replica``."""
         message = "replicas is now replications, and its column replica is replication"
         warn(message, DeprecationWarning, stacklevel=2)
@@ -123,6 +136,12 @@ class StudyResults:
             raise ReportError(f"{path} is damaged; remove it, and tclearn study --resume mends it")
         for row in rows:
             yield {"cell": cell["id"], **cell["axes"], **row}
+
+
+def _frame(rows: list[dict[str, Any]]) -> "pd.DataFrame":
+    import pandas as pd  # takes half a second, and the command does not need it
+
+    return pd.DataFrame(rows)
 
 
 _NOT_FLAT = frozenset({"axes", "interval", "theory_interval", "probes"})

@@ -1,1 +1,1 @@
-"""Text for people: numbers and lists in sentences, commands to paste into a shell."""
+"""Text for readers: values in words, tables, and their rendering for terminals and pages."""

@@ -1,10 +1,24 @@
 """Numbers and lists as people read them."""
 
 from collections.abc import Mapping, Sequence
+from typing import Final
+
+DIGEST_CHARACTERS: Final = 16
+"""Characters of a digest that tables show; ``--json`` has all."""
+
+
+def short_digest(digest: str | None) -> str:
+    """Abbreviate a hexadecimal digest."""
+    return "-" if digest is None else digest[:DIGEST_CHARACTERS]
+
+
+def or_dash(value: object) -> str:
+    """Format a value that may be missing."""
+    return "-" if value is None else str(value)
 
 
 def percent(millionths: float | None) -> str:
-    """A score."""
+    """Format a score or another fraction."""
     return "-" if millionths is None else f"{millionths / 10_000:.1f} %"
 
 
@@ -51,3 +65,9 @@ def listed(names: Sequence[str]) -> str:
 def printable(text: str) -> str:
     """A text, whoever wrote it, in which nothing moves a cursor or changes a colour."""
     return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+
+
+def first_of(names: Sequence[str], count: int) -> str:
+    """List the first names and count the rest: ``a, b and 3 more``."""
+    more = f" and {len(names) - count} more" if len(names) > count else ""
+    return ", ".join(names[:count]) + more

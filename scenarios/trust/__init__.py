@@ -6,6 +6,7 @@ __all__ = [
     "errors",
     "files",
     "graph",
+    "inputs",
     "picture",
     "report",
     "scenario",

@@ -17,8 +17,8 @@ from tclearn.crypto.keys.identity import NodeId
 from ..reports.chart import Cell, Graph, Point, Symbol, Table
 from ..reports.document import render
 from ..reports.page_parts import Page, Section, Verdict
-from ..reports.palette import Role
 from ..reports.trust_player import NODES_MAX, TrustPart
+from ..text.parts import Role
 from .graph import ORGANISATION, TrustNode
 from .report import Report
 from .words import sentences

@@ -16,7 +16,9 @@ from tclearn.ledger.format.block import Block, encode_block
 from tclearn.ledger.format.seal import Seal
 from tclearn.ledger.storage.segments import CHECKPOINT_FILE
 from tclearn.ledger.transparency.policy import Group, Policy, default_policy
-from tclearn.scenarios.cli.proof import prove_command, verify_command
+from tclearn.scenarios.cli.commands.ledger import prove as prove_command
+from tclearn.scenarios.cli.commands.ledger import verify_proof as verify_command
+from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge, start
 from tests.core.test_attack_matrix import Cell, shown
 from tests.corpus import checkpoints
@@ -208,9 +210,9 @@ def proven(
     put_note(scene.run, cosigned(scene.forge, head(blocks), [H1, H2, H3]))
     proof, genesis = scene.run / f"{height}.tlog-proof", scene.run / "genesis"
     genesis.write_bytes(encode_block(scene.blocks[0]))
-    assert prove_command(scene.run, height, "h1", proof, as_json=False) == 0
+    assert show(prove_command(scene.run, height, "h1", proof)) == 0
     capsys.readouterr()
-    status = verify_command(proof, proof.with_suffix(".record"), genesis, None, as_json=True)
+    status = show(verify_command(proof, proof.with_suffix(".record"), genesis, None), as_json=True)
     found: dict[str, Any] = json.loads(capsys.readouterr().out)
     assert (status == 0) is (found["verdict"] == "proven")
     return found

@@ -15,8 +15,9 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.judgement import check_evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.seal import VerdictSeal
-from tclearn.scenarios.cli.audit import AuditRequest, audit_command
-from tclearn.scenarios.cli.evidence import evidence_command
+from tclearn.scenarios.cli.commands.audit import audit as audit_command
+from tclearn.scenarios.cli.commands.audit import evidence as evidence_command
+from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge, grow, start
 from tests.corpus.attacks import H2, Scene, resealed, staged, whole, write_segment
 from tests.corpus.faces import (
@@ -112,7 +113,7 @@ def test_whom_the_chain_convicts_is_named_and_no_finding(tmp_path: Path, forge: 
     (recorded,) = report.recorded
     assert (recorded.node, recorded.code, recorded.height) == ("h2", "EQUIVOCATION", 1)
     path = scene.run / recorded.file
-    assert evidence_command(path, scene.segment, as_json=False) == 0
+    assert show(evidence_command(path, scene.segment)) == 0
     path.unlink()
     assert audit_run(scene.run).recorded == ()
 
@@ -134,7 +135,7 @@ def test_a_report_says_who_and_how_anybody_can_check_it(
     scene: Scene, tmp_path: Path, capsys: pytest.CaptureFixture[str], suffix: str
 ) -> None:
     path = tmp_path / f"the report.{suffix}"
-    assert audit_command(scene.run, AuditRequest(report=path), as_json=False) == 1
+    assert show(audit_command(scene.run, report=path)) == 1
     printed = capsys.readouterr().out
     text = path.read_text()
     assert "<script" not in text
@@ -146,7 +147,7 @@ def test_a_report_says_who_and_how_anybody_can_check_it(
     command = next(line for line in printed.splitlines() if "tclearn evidence" in line)
     _, _, file, _, genesis = shlex.split(command)
     capsys.readouterr()
-    assert evidence_command(Path(file), Path(genesis), as_json=False) == 0
+    assert show(evidence_command(Path(file), Path(genesis))) == 0
     assert "convicted by their own signatures: h4" in capsys.readouterr().out
 
 
@@ -155,7 +156,7 @@ def test_every_path_of_a_finding_can_be_given_to_a_program(
 ) -> None:
     moved = tmp_path / "a run; of mine"
     shutil.move(scene.run, moved)
-    audit_command(moved, AuditRequest(), as_json=False)
+    show(audit_command(moved))
     printed = capsys.readouterr().out
     found = re.search(r"first in ('[^']*'), height", printed)
     assert found is not None
@@ -176,7 +177,7 @@ def test_a_replica_that_was_taken_elsewhere_is_audited_as_far_as_its_files_go(
     assert report.judgement is Judgement.VALID
     assert any("no other was looked at" in sentence for sentence in report.not_ruled_out)
     with pytest.raises(StoreError, match="asks for the run"):
-        audit_command(alone, AuditRequest(level=Level.L4), as_json=False)
+        show(audit_command(alone, level="L4"))
 
 
 def test_a_link_does_not_stand_in_for_a_replica(scene: Scene) -> None:

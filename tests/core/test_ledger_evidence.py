@@ -56,7 +56,8 @@ from tclearn.ledger.format.record import MAGIC, frame
 from tclearn.ledger.format.seal import Said, VoteSeal
 from tclearn.ledger.format.statement import SIGNED, STATEMENT
 from tclearn.ledger.storage.segments import segment_path
-from tclearn.scenarios.cli.evidence import evidence_command
+from tclearn.scenarios.cli.commands.audit import evidence as evidence_command
+from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge
 
 H1, H2, H3, H4 = (NodeId(f"h{number}") for number in range(1, 5))
@@ -841,7 +842,7 @@ def put(folder: Path, evidence: Evidence) -> Path:
 def test_the_command_prints_whom_the_evidence_convicts(
     tmp_path: Path, trusted: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert evidence_command(put(tmp_path, fork()), trusted, as_json=False) == 0
+    assert show(evidence_command(put(tmp_path, fork()), trusted)) == 0
     printed = capsys.readouterr().out
     assert "FORK in slot 1" in printed
     assert "convicted by their own signatures: h2, h3" in printed
@@ -852,7 +853,7 @@ def test_the_command_prints_one_json_object(
     tmp_path: Path, trusted: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = put(tmp_path, equivocation(H2, VOTE, Vote(3, B)))
-    assert evidence_command(path, trusted, as_json=True) == 0
+    assert show(evidence_command(path, trusted), as_json=True) == 0
     said = json.loads(capsys.readouterr().out)
     explanation = said.pop("explanation")
     assert explanation.startswith("h2 signed in slot 3 what a correct node never signs both")
@@ -874,7 +875,7 @@ def test_the_command_establishes_a_fork_that_convicts_nobody(
     by = islands()
     (tmp_path / "genesis").write_bytes(encode_block(by.genesis()))
     path = put(tmp_path, ForkEvidence(by.decided(1, (H1, H2)), by.decided(2, (H3, H4))))
-    assert evidence_command(path, tmp_path / "genesis", as_json=False) == 0
+    assert show(evidence_command(path, tmp_path / "genesis")) == 0
     printed = capsys.readouterr().out
     assert "FORK_CONFIG_NO_INTERSECTION in slot 1" in printed
     assert "signatures: nobody" in printed
@@ -884,14 +885,14 @@ def test_the_command_says_why_a_file_proves_nothing(
     tmp_path: Path, trusted: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = put(tmp_path, equivocation(H2, VOTE, VOTE))
-    assert evidence_command(path, trusted, as_json=True) == 1
+    assert show(evidence_command(path, trusted), as_json=True) == 1
     said = json.loads(capsys.readouterr().out)
     assert (said["verdict"], said["code"]) == ("not proven", "SAME_STATEMENT")
     assert (said["misconduct"], said["slot"], said["culprits"]) == (None, None, [])
     assert said["expected"] == "two votes that differ"
     assert said["found"] == "the same one twice"
     path.write_bytes(b"[bold]no evidence[/]")
-    assert evidence_command(path, trusted, as_json=False) == 1
+    assert show(evidence_command(path, trusted)) == 1
     printed = capsys.readouterr().out
     assert "BAD_ENCODING: expected the strict encoding" in printed
     assert printed.endswith("not proven\n")
@@ -902,6 +903,6 @@ def test_the_command_tells_what_it_cannot_read_from_what_proves_nothing(
 ) -> None:
     path = put(tmp_path, fork())
     with pytest.raises(StoreError, match="cannot read"):
-        evidence_command(tmp_path / "nothing", trusted, as_json=False)
+        show(evidence_command(tmp_path / "nothing", trusted))
     with pytest.raises(StoreError, match="holds no genesis block"):
-        evidence_command(path, path, as_json=False)
+        show(evidence_command(path, path))

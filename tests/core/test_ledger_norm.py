@@ -41,7 +41,8 @@ from tclearn.ledger.format.norm import (
     proof_context,
 )
 from tclearn.ledger.format.notice import Misconduct
-from tclearn.scenarios.cli.evidence import evidence_command
+from tclearn.scenarios.cli.commands.audit import evidence as evidence_command
+from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge, grow, model_bytes, proven, small_rule, start, sum_of
 from tests.corpus.attacks import H1, H2, H3, H4, Attack, put_blob, staged, whole
 from tests.corpus.judge import judged
@@ -550,7 +551,7 @@ def test_recorded_evidence_of_a_false_proof_excludes_its_author(tmp_path: Path) 
     report = audit_run(run)
     assert report.judgement is Judgement.VALID, report.findings
     path = put_blob(tmp_path / "elsewhere", forge.exhibits[0])
-    assert evidence_command(path, run / "ledger" / "h1" / "00000000.seg", as_json=False) == 0
+    assert show(evidence_command(path, run / "ledger" / "h1" / "00000000.seg")) == 0
 
 
 def test_the_command_judges_evidence_of_a_false_proof(
@@ -559,14 +560,14 @@ def test_the_command_judges_evidence_of_a_false_proof(
     path, trusted = tmp_path / "evidence.cbor", tmp_path / "genesis"
     trusted.write_bytes(encode_block(genesis))
     path.write_bytes(encode_evidence(false_proof(forge, H4, NO_PROOF)))
-    assert evidence_command(path, trusted, as_json=False) == 0
+    assert show(evidence_command(path, trusted)) == 0
     printed = capsys.readouterr().out
     assert "NORM in slot 1" in printed
     assert "convicted by their own signatures: h4" in printed
-    assert evidence_command(path, trusted, as_json=True) == 0
+    assert show(evidence_command(path, trusted), as_json=True) == 0
     said = json.loads(capsys.readouterr().out)
     assert (said["verdict"], said["misconduct"], said["culprits"]) == ("proven", "norm", ["h4"])
     path.write_bytes(encode_evidence(sound_proof(forge, H4)))
-    assert evidence_command(path, trusted, as_json=True) == 1
+    assert show(evidence_command(path, trusted), as_json=True) == 1
     said = json.loads(capsys.readouterr().out)
     assert (said["verdict"], said["code"]) == ("not proven", "NO_CONTRADICTION")

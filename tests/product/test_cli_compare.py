@@ -11,7 +11,8 @@ import pytest
 from tclearn import load_run
 from tclearn.ledger.format.block import core_hash, decode_block, encode_block
 from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_records
-from tclearn.scenarios.cli.compare import compare_command
+from tclearn.scenarios.cli.commands.reports import compare as compare_command
+from tclearn.scenarios.cli.output import show
 from tclearn.scenarios.errors import ScenarioError
 from tclearn.scenarios.replay.comparison import RUNS_MAX, Line, compare
 from tests.product.program import one_object, tclearn
@@ -156,7 +157,7 @@ def test_a_killed_run_has_gaps_where_it_wrote_nothing(one: Path, tmp_path: Path)
 def test_too_few_and_too_many_runs_are_one_sentence(one: Path) -> None:
     for count in (1, RUNS_MAX + 1):
         with pytest.raises(ScenarioError, match=f"expected 2 to {RUNS_MAX} runs .* found {count}"):
-            compare_command([one] * count, as_json=False)
+            show(compare_command([one] * count))
 
 
 def test_what_is_no_run_is_usage(one: Path, tmp_path: Path) -> None:
@@ -172,6 +173,6 @@ def test_runs_of_one_name_are_told_apart_by_their_paths(
     one: Path, other: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", "400")
-    compare_command([one, other, one], as_json=False)
+    show(compare_command([one, other, one]))
     header = capfd.readouterr().out.splitlines()[0]
     assert header.split() == [str(one), str(other), str(one)]

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.scenarios.cli.messages import say
+from tclearn.scenarios.system.signals import say
 from tests.product.program import environment, one_object, tclearn
 
 BROKEN = "l0/t1/AAABBB/000111"
@@ -124,7 +124,7 @@ def test_help_has_examples_and_torch_is_not_loaded(tmp_path: Path) -> None:
     done = tclearn("explore", "--help", cwd=tmp_path)
     assert "Examples:" in done.stdout
     code = (
-        "import sys, scenarios.cli.explore as explore;"
+        "import sys, scenarios.views.explore as explore;"
         "print([name for name in ('torch', 'sklearn', 'pandas') if name in sys.modules])"
     )
     imported = subprocess.run(

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from tclearn.scenarios.cli import norm_proof
+from tclearn.scenarios.cli.output import show
 from tests.product.program import one_object, tclearn
 
 CHEATS = [
@@ -67,5 +68,5 @@ def test_a_wrong_verdict_is_a_status(
         return None
 
     monkeypatch.setattr(norm_proof, "verify", accept_all)
-    assert norm_proof.demo(600, 4096, as_json=True) == 1
+    assert show(norm_proof.demo(600, 4096), as_json=True) == 1
     assert '"verdict": "not as expected"' in capsys.readouterr().out

@@ -10,11 +10,12 @@ import pytest
 
 from tclearn import load_run
 from tclearn.crypto.digest import sha256
-from tclearn.scenarios.cli.replay import replay_command
-from tclearn.scenarios.cli.replay_story import HEAD_COUNT, TAIL_COUNT
-from tclearn.scenarios.cli.sees import sees_command
+from tclearn.scenarios.cli.commands.reports import replay as replay_command
+from tclearn.scenarios.cli.commands.reports import sees as sees_command
+from tclearn.scenarios.cli.output import show
 from tclearn.scenarios.errors import ScenarioError
 from tclearn.scenarios.scenario.provenance import Provenance
+from tclearn.scenarios.views.timeline import HEAD_COUNT, TAIL_COUNT
 from tests.product.program import in_a_process, one_object, tclearn
 from tests.system.recorded import END, recorded
 
@@ -41,7 +42,7 @@ def replayed(capfd: pytest.CaptureFixture[str]) -> Replayed:
         run: Path, until: int | None = None, node: str | None = None
     ) -> tuple[int, dict[str, Any]]:
         capfd.readouterr()
-        status = replay_command(run, until, node, as_json=True)
+        status = show(replay_command(run, until, node), as_json=True)
         return status, one_object(capfd.readouterr().out)
 
     return once
@@ -222,7 +223,7 @@ def test_up_to_a_slot_without_a_name_every_hospital_is_told_of_in_short(
 def test_people_read_a_line_for_each_slot_and_one_slot_in_full(
     small: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    replay_command(small, 4, "hospital-2", as_json=False)
+    show(replay_command(small, 4, "hospital-2"))
     lines = capfd.readouterr().out.splitlines()
     assert lines[0].startswith("what hospital-2 knew and decided, up to slot 4")
     assert [line.split()[1] for line in lines if line.startswith("slot ")] == ["1", "2", "3", "4"]
@@ -236,10 +237,10 @@ def test_people_read_a_line_for_each_slot_and_one_slot_in_full(
 def test_what_is_too_long_is_left_out_and_said(
     small: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("tclearn.scenarios.cli.replay_story.TAIL_COUNT", 5)
-    monkeypatch.setattr("tclearn.scenarios.cli.replay_story.HEAD_COUNT", 3)
+    monkeypatch.setattr("tclearn.scenarios.views.timeline.TAIL_COUNT", 5)
+    monkeypatch.setattr("tclearn.scenarios.views.timeline.HEAD_COUNT", 3)
     assert HEAD_COUNT + TAIL_COUNT > 100
-    replay_command(small, 2, "hospital-1", as_json=False)
+    show(replay_command(small, 2, "hospital-1"))
     lines = capfd.readouterr().out.splitlines()
     start = lines.index("slot 2 in full") + 1
     assert "moments left out: see --json" in lines[start + 3]
@@ -253,20 +254,20 @@ def test_where_the_trace_differs_is_marked_in_what_is_told(
     at = next(n for n, line in enumerate(lines) if json.loads(line)["event"] == "append")
     lines[at] = json.dumps(json.loads(lines[at]) | {"height": 9}) + "\n"
     (run / "trace.jsonl").write_text("".join(lines), "utf-8")
-    status = replay_command(run, 1, json.loads(lines[at])["at"], as_json=False)
+    status = show(replay_command(run, 1, json.loads(lines[at])["at"]))
     out = capfd.readouterr().out
     assert status == 1
     assert out.count("(not what the trace recorded)") == 1
 
 
 def test_a_slot_after_the_end_is_said_so(small: Path, capfd: pytest.CaptureFixture[str]) -> None:
-    assert replay_command(small, END + 5, "hospital-1", as_json=False) == 0
+    assert show(replay_command(small, END + 5, "hospital-1")) == 0
     assert f"slot {END + 5} was never opened: the run ends before it" in capfd.readouterr().out
 
 
 def test_an_unknown_hospital_is_one_sentence(small: Path) -> None:
     with pytest.raises(ScenarioError, match="has no hospital 'x'; it has hospital-1, hospital-2"):
-        replay_command(small, None, "x", as_json=True)
+        show(replay_command(small, None, "x"), as_json=True)
 
 
 def test_what_is_no_run_is_usage(tmp_path: Path) -> None:
@@ -297,7 +298,7 @@ def test_a_crash_and_a_recovery_are_told(tmp_path: Path, replayed: Replayed) -> 
 
 
 def test_who_sees_what_in_a_recorded_run(small: Path, capfd: pytest.CaptureFixture[str]) -> None:
-    assert sees_command(small, None, as_json=True) == 0
+    assert show(sees_command(small, None), as_json=True) == 0
     found = one_object(capfd.readouterr().out)
     listener, *hospitals = found["matrix"]["rows"]
     # They train in turn, in clear. What was poisoned afterwards is no exact difference of models.

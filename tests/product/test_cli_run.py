@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from ruamel.yaml import YAML
 
-from tclearn.scenarios.cli.run import run_command
+from tclearn.scenarios.cli.commands.runs import run as run_command
 from tclearn.scenarios.errors import ScenarioError
 from tclearn.scenarios.scenario.load import library
 from tests.places import CAMPAIGN
@@ -163,7 +163,7 @@ def test_too_many_hospitals_for_the_data_are_named_where_they_stand(
     Path("many.yaml").write_text("scenario: many\nhospitals: 35\n")
     for place, overrides in (("many.yaml:2", []), ("--set hospitals=50", ["hospitals=50"])):
         with pytest.raises(ScenarioError, match=f"^{place}: hospitals: expected at most 34 "):
-            run_command("many.yaml", settings=overrides, quiet=True)
+            run_command("many.yaml", overrides=list(overrides), quiet=True)
 
 
 def test_an_unknown_cost_profile_is_a_sentence(tmp_path: Path) -> None:

@@ -10,8 +10,9 @@ import pytest
 
 from tclearn.ledger.errors import StoreError
 from tclearn.scenarios.cli.main import fail
-from tclearn.scenarios.cli.output import OutputError, ReaderGone, console, write_text
+from tclearn.scenarios.cli.output import OutputError, ReaderGone, console, show
 from tclearn.scenarios.runtime.directory import RunDirectory, check_writable, make_default_directory
+from tclearn.scenarios.text.parts import Output, Verbatim
 
 
 def refusing(number: int) -> Callable[..., Any]:
@@ -101,7 +102,7 @@ def test_a_reader_that_went_away_is_told_from_a_disk_that_is_full(
     os.close(reading)
     stream = os.fdopen(writing, "w")
     monkeypatch.setattr("sys.stdout", stream)
-    for speak in (write_text, console().print):
+    for speak in (lambda text: show(Output([Verbatim(text)])), console().print):
         with pytest.raises(ReaderGone):
             speak("text")
     with pytest.raises(BrokenPipeError):

@@ -13,13 +13,13 @@ from tclearn.ledger.errors import StoreError
 from tclearn.scenarios.agreement.checker import Property
 from tclearn.scenarios.agreement.run import run_trial
 from tclearn.scenarios.agreement.text import from_text
-from tclearn.scenarios.cli import study as command
-from tclearn.scenarios.cli.study import StudyRequest, study_command
-from tclearn.scenarios.cli.study_show import show_replication
+from tclearn.scenarios.cli.commands import studies
 from tclearn.scenarios.errors import SimulationError
 from tclearn.scenarios.runtime.findings import Status
 from tclearn.scenarios.scenario.load import parse
+from tclearn.scenarios.studies import running
 from tclearn.scenarios.studies.errors import StudyError
+from tclearn.scenarios.studies.reproducing import replication_yaml
 from tests.product.program import ended, one_object, started, tclearn
 from tests.system.studies import RATES, SMALL, files
 
@@ -76,8 +76,9 @@ def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:
 def study(*overrides: str, out: str | None = "s", resume: bool = False) -> int:
     """Run a study in this process."""
     where = None if out is None else Path(out)
-    request = StudyRequest("x.yaml", 1, "local", None, resume, where, overrides, None)
-    return study_command(request, as_json=False, quiet=True)
+    return studies.study(
+        "x.yaml", 1, resume=resume, out=where, overrides=[*overrides], quiet=True
+    ).status
 
 
 def test_a_replication_becomes_a_scenario_with_its_faults(
@@ -87,8 +88,7 @@ def test_a_replication_becomes_a_scenario_with_its_faults(
     asked = "question={kind: threshold, of: agreement, adversaries: [split], budget: 2}"
     Path("x.yaml").write_text(SMALL)
     assert study("sweep={hospitals: [4]}", "faulty={count: [2]}", asked, "expect=[]") == 0
-    show_replication(Path("s"), "0001-f002", 0)
-    shown = capsys.readouterr().out
+    shown = tclearn("study", "s", "--show", "0001-f002", "0").stdout
     assert shown.startswith("# Cell 0001-f002 (hospitals=4, faulty=2), replication 0.\n")
     faults = parse(shown, "shown").faults
     assert [fault.kind for fault in faults] == ["twin", "twin", "partition"]
@@ -96,9 +96,9 @@ def test_a_replication_becomes_a_scenario_with_its_faults(
     outcome = run_trial(from_text(words[3]))
     assert outcome.findings[Property.AGREEMENT].status is Status.VIOLATED
     with pytest.raises(StudyError, match="no such cell; they are called 0001-f002 to 0001-f002"):
-        show_replication(Path("s"), "0001-f003", 0)
+        replication_yaml(Path("s"), "0001-f003", 0)
     with pytest.raises(StudyError, match="holds no study; give the directory"):
-        show_replication(Path("t"), "0001", 0)
+        replication_yaml(Path("t"), "0001", 0)
 
 
 def test_a_second_study_of_a_name_gets_a_directory_of_its_own(
@@ -275,7 +275,7 @@ def test_to_go_on_is_advised_only_where_it_can_help(
     def fail(*_: object) -> bool:
         raise error
 
-    monkeypatch.setattr(command, "carry_out", fail)
+    monkeypatch.setattr(running, "carry_out", fail)
     for error, advised in ((SimulationError("never"), False), (OSError(28, "full"), True)):
         with pytest.raises(type(error)) as raised:
             study("replications=1", resume=Path("s").exists())

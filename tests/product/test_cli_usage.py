@@ -271,7 +271,7 @@ def test_doctor_says_when_no_library_would_sign(
 @pytest.mark.parametrize(
     "code",
     [
-        "import tclearn.scenarios.cli.audit",
+        "import tclearn.scenarios.views.audit",
         "import tclearn.scenarios.cli as c; sys.argv[1:] = ['-h']; atexit.register(show); c.main()",
     ],
     ids=["audit", "help"],

@@ -16,8 +16,8 @@ import pytest
 
 from tclearn.ledger.format.checkpoint import format_note
 from tclearn.ledger.storage.segments import CHECKPOINT_FILE
-from tclearn.scenarios.cli.writing import write_page
-from tclearn.scenarios.reports.markup import PAGE_BEGINNING
+from tclearn.scenarios.system.files import write_page
+from tclearn.scenarios.text.markup import PAGE_BEGINNING
 from tclearn.scenarios.text.shell import command_line
 from tests.core.forge import Forge
 from tests.corpus.attacks import H1, H2, H3, H4, cosigned, head

@@ -25,7 +25,8 @@ from tclearn.ledger.storage.segments import (
     read_records,
     segment_path,
 )
-from tclearn.scenarios.cli.audit import AuditRequest, audit_command
+from tclearn.scenarios.cli.commands.audit import audit as audit_command
+from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge
 from tests.core.test_fuzz_formats import JSON, fuzzed, patched
 from tests.corpus.attacks import H1, H2, Scene, cosigned, head, staged, whole
@@ -166,7 +167,7 @@ def test_a_report_shows_no_control_sequence_of_a_run(
         end = {"height": 2, "chain_head": "\x1b[2J"}
         (scene.run / "run.json").write_text(json.dumps({"replicas": {"h1": end}}))
     try:
-        audit_command(scene.run, AuditRequest(), as_json=False)
+        show(audit_command(scene.run))
     finally:
         if folder.exists():
             folder.rmdir()

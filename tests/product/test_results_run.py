@@ -15,9 +15,9 @@ from tclearn.fl.validate import loss
 from tclearn.ledger.audit.subject import replica_directories
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.scenarios.cli.ledger import entries
 from tclearn.scenarios.coalition.founding import found
 from tclearn.scenarios.errors import ScenarioError
+from tclearn.scenarios.runs.history import entries
 from tclearn.scenarios.runs.tables import COLUMNS
 from tests.places import ROOT
 from tests.system.recorded import END, recorded

@@ -17,7 +17,6 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import AuditReport, Judgement, audit_run
 from tclearn.ledger.format.block import Block, decode_block
 from tclearn.ledger.storage.segments import StoredRecord, read_records
-from tclearn.scenarios.cli.run import exit_status
 from tclearn.scenarios.coalition.founding import Coalition, found
 from tclearn.scenarios.coalition.outcome import Outcome
 from tclearn.scenarios.coalition.run import Follower, simulate
@@ -30,6 +29,7 @@ from tclearn.scenarios.runtime.host import Host
 from tclearn.scenarios.runtime.trace import Trace
 from tclearn.scenarios.scenario.load import parse, resolved_yaml
 from tclearn.scenarios.scenario.provenance import Provenance
+from tclearn.scenarios.views.run import exit_status
 
 SMALL = """
 scenario: small

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
-import tclearn.scenarios.cli.run as command
+import tclearn.scenarios.cli.commands.runs as command
 
 SMALL = """
 scenario: small
@@ -36,8 +36,8 @@ def recorded(folder: Path, *overrides: str, events: int | None = None, text: str
     folder.mkdir(exist_ok=True)
     scenario, run = folder / "small.yaml", folder / "run"
     scenario.write_text(text, "utf-8")
-    with patch.object(command, "stop_on_signal", lambda _: _stopping(events)):
-        command.run_command(str(scenario), out=run, settings=overrides, quiet=True)
+    with patch.object(command, "_stopping", lambda: _stopping(events)):
+        command.run(str(scenario), out=run, overrides=list(overrides), quiet=True)
     return run
 
 

@@ -9,7 +9,8 @@ import pytest
 
 from tclearn.ledger.errors import StoreError
 from tclearn.scenarios.agreement.trial import Verdicts
-from tclearn.scenarios.cli.calibrate import calibrate_command
+from tclearn.scenarios.cli.commands.studies import calibrate as calibrate_command
+from tclearn.scenarios.cli.output import show
 from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.studies.calibration import measure
 from tclearn.scenarios.studies.calibration.measure import RUNS_MAX, calibrate, usable_cores
@@ -246,7 +247,7 @@ def test_people_see_a_table(
     monkeypatch.setattr(
         measure, "counted_verdicts", made_up({GOOD: (9, 9)}, {GOOD: (8, 9), "nan": (0, 3)})
     )
-    assert calibrate_command("honest", 2, 1, None, 5, [], False) == 0
+    assert show(calibrate_command("honest", 2, 1, None, "5")) == 0
     shown = capsys.readouterr().out
     assert [line.split()[0] for line in shown.splitlines()[:3]] == ["candidate", "good", "nan"]
     assert "94.4 %" in shown
@@ -258,13 +259,13 @@ def test_what_was_measured_is_printed_where_it_cannot_be_written(
 ) -> None:
     """As after an hour, on a disk that was filled meanwhile."""
 
-    def full(files: object) -> None:
+    def full(files: object, parents: bool) -> None:
         raise StoreError("No space left on device")
 
-    monkeypatch.setattr("tclearn.scenarios.cli.calibrate.write_new", full)
+    monkeypatch.setattr("tclearn.scenarios.system.files.write_new", full)
     monkeypatch.setattr(measure, "counted_verdicts", made_up({GOOD: (9, 9)}, {GOOD: (8, 9)}))
-    with pytest.raises(StoreError, match="No space left"):
-        calibrate_command("honest", 2, 1, tmp_path / "verdicts.yaml", 5, [], False)
+    output = calibrate_command("honest", 2, 1, tmp_path / "verdicts.yaml", "5")
+    assert (show(output), output.notes) == (2, ["No space left on device"])
     assert "94.4 %" in capsys.readouterr().out
 
 
@@ -277,7 +278,7 @@ def test_an_interrupted_calibration_writes_nothing(
 
     monkeypatch.setattr(measure, "counted_verdicts", interrupted)
     out = tmp_path / "verdicts.yaml"
-    assert calibrate_command("honest", 9, 1, out, None, [], True) == 128 + signal.SIGINT
+    assert show(calibrate_command("honest", 9, 1, out), as_json=True) == 128 + signal.SIGINT
     assert not out.exists()
     found = capfd.readouterr()
     assert found.out == ""

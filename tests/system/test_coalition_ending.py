@@ -6,13 +6,14 @@ from typing import Any
 import pytest
 
 from tclearn import load_run
-from tclearn.scenarios.cli.run import print_summary
+from tclearn.scenarios.cli.output import show
 from tclearn.scenarios.reports.run_report import _run_facts
 from tclearn.scenarios.runs.results import RunResult
 from tclearn.scenarios.runs.running import ended
 from tclearn.scenarios.runs.summary import Summary
 from tclearn.scenarios.runtime.directory import RunDirectory
 from tclearn.scenarios.runtime.findings import Ending, Status
+from tclearn.scenarios.views.run import run_output
 from tests.system.engine import PROTOCOLS, Run, crash, faults, run, status_of
 
 HOSPITALS = [f"hospital-{number}" for number in range(1, 5)]
@@ -59,7 +60,7 @@ def test_a_run_that_meets_its_time_limit_says_so_everywhere(
     assert (facts.status, facts.reason, facts.simulated_us) == ("time-limit", sentence, 30_000_000)
     assert facts.verdicts is not None
     assert facts.verdicts["termination"].reason.startswith(sentence)
-    print_summary(RunResult(found.folder, {}, facts), "")
+    show(run_output(RunResult(found.folder, {}, facts), ""))
     printed = capsys.readouterr().out.splitlines()
     assert sentence in printed
     assert any(line.startswith("simulated   30.00 s") for line in printed)

@@ -11,7 +11,8 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Core, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.scenarios.cli.ledger_diff import diff_command
+from tclearn.scenarios.cli.commands.ledger import diff as diff_command
+from tclearn.scenarios.cli.output import show
 from tclearn.scenarios.replay.divergence import Divergence, first_divergence
 from tests.core.forge import Forge, model_bytes, start
 from tests.corpus.attacks import ATTACKS, staged, whole
@@ -103,15 +104,15 @@ def test_the_command_says_where_replicas_part_and_in_which_field(
     scene = staged(tmp_path / "run", FORGE, blocks, ATTACKS["forked"])
     scene.put(blocks, "h2")
     ledger = scene.run / "ledger"
-    assert diff_command(ledger / "h1", ledger / "h2", as_json=False) == 1
+    assert show(diff_command(ledger / "h1", ledger / "h2")) == 1
     said = capsys.readouterr().out
     assert said.startswith("the chains of h1 and h2 part at height 2: type accepted and rejected")
     whole(tmp_path / "other", FORGE, blocks[:3])
-    assert diff_command(ledger / "h2", tmp_path / "other", as_json=False) == 0
+    assert show(diff_command(ledger / "h2", tmp_path / "other")) == 0
     assert "are the same up to height 2" in capsys.readouterr().out
-    assert diff_command(scene.run, tmp_path / "other", as_json=True) == 1
+    assert show(diff_command(scene.run, tmp_path / "other"), as_json=True) == 1
     found = json.loads(capsys.readouterr().out)["replicas"]
     assert [(each["replica"], each["height"]) for each in found] == [("h1", 2), ("h2", None)]
     whole(tmp_path / "third", FORGE, blocks, ["h4"])
     with pytest.raises(StoreError, match="give the folders of two replicas"):
-        diff_command(scene.run, tmp_path / "third", as_json=False)
+        show(diff_command(scene.run, tmp_path / "third"))

@@ -4,8 +4,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from math import ceil, floor, log10
 from typing import Any, Final
 
+from ...text.parts import Role
 from ..chart import Axis, Place
-from ..palette import PALETTE, Role
+from ..palette import PALETTE
 
 Spec = dict[str, Any]
 """A specification, or a part of one."""

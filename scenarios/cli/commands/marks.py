@@ -1,0 +1,194 @@
+"""``tclearn export-model``, ``check-model`` and ``watermark``."""
+
+from dataclasses import asdict
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ...text.parts import Facts, Output, Part, Table, bad, good
+from ...text.shell import shell_word
+from ..command import command, group
+from ..options import GenesisOption, RunArgument
+
+commands = typer.Typer()
+watermark = group(
+    "Watermark a model, detect watermarks, and trace a leaked copy to a member.",
+    "watermark trace leaked.safetensors --run runs/quickstart",
+    "watermark extract leaked.safetensors --key mine.key",
+)
+commands.add_typer(watermark, name="watermark")
+
+ModelArgument = Annotated[Path, typer.Argument(metavar="MODEL", help="A safetensors file.")]
+RunOption = Annotated[Path, typer.Option(metavar="RUN", help="The directory of the run.")]
+BitsOption = Annotated[int, typer.Option(metavar="N", help="Watermark length in bits.")]
+
+
+@command(commands, "export-model runs/quickstart --for hospital-3", runs_code=True)
+def export_model(
+    run: RunArgument,
+    member: Annotated[
+        str | None,
+        typer.Option("--for", metavar="MEMBER", help="Make a copy that can be traced to a member."),
+    ] = None,
+    height: Annotated[
+        int | None,
+        typer.Option(
+            metavar="N", help="The model accepted up to this height; by default the last."
+        ),
+    ] = None,
+    out: Annotated[Path | None, typer.Option(help="The file; by default named after RUN.")] = None,
+    onnx: Annotated[bool, typer.Option("--onnx", help="Also write an ONNX file.")] = False,
+) -> Output:
+    """Export the model of a run with a signed provenance statement (its card)."""
+    from ...marks import models
+    from ...marks.handout import card_of
+
+    path = out or Path(f"{run.resolve().name}{f'-{member}' if member else ''}.safetensors")
+    export = models.export_model(run, path, member=member, height=height, onnx=onnx)
+    data = {
+        "model": str(path),
+        "onnx": str(path.with_suffix(".onnx")) if onnx else None,
+        "card": str(card_of(path)),
+        "height": export.height,
+        "for": member,
+        "registration": export.registration,
+        "sha256": export.sha256,
+    }
+    facts = [("model", f"{path}: accepted at height {export.height}")]
+    if onnx:
+        facts.append(("onnx", f"{data['onnx']}: the same, for features as in the run"))
+    facts.append(("card", f"{card_of(path)}: signed by {export.signer}"))
+    if export.registration is not None:
+        facts += [
+            ("mark", f"of {member}, number {export.registration} of the register; if it leaks:"),
+            ("", f"tclearn watermark trace FILE --run {shell_word(str(run))}"),
+        ]
+    return Output([Facts(facts)], data)
+
+
+@command(
+    commands,
+    "check-model model.safetensors --genesis runs/quickstart/ledger/hospital-1/00000000.seg",
+)
+def check_model(model: ModelArgument, genesis: GenesisOption) -> Output:
+    """Verify an exported model against its signed card.
+
+    Exit status: 0 authentic, 1 the model was changed or the card is forged, 2 usage or I/O.
+    """
+    from tclearn.ledger.chain import start
+    from tclearn.ledger.evidence.reading import read_genesis_file
+    from tclearn.ledger.format.block import core_hash
+
+    from ...marks.errors import CardError
+    from ...marks.handout import load_signed
+
+    block = read_genesis_file(genesis)
+    try:
+        _, card = load_signed(model, start(block, core_hash(block.core)))
+    except CardError as error:
+        return Output([(bad("not sound"), f": {error}")], {"sound": False, "reason": str(error)}, 1)
+    copy = "" if card.member is None else f", the copy for {card.member}"
+    claim = f"{model} is the model accepted at height {card.height}{copy}; signed by {card.signer}"
+    return Output([(good("sound"), f": {claim}")], {"sound": True} | asdict(card))
+
+
+@command(
+    watermark,
+    "watermark embed model.safetensors --run runs/quickstart --owner hospital-1 --key mine.key",
+)
+def embed(
+    model: ModelArgument,
+    run: RunOption,
+    owner: Annotated[str, typer.Option(metavar="MEMBER", help="The owner of the watermark.")],
+    key: Annotated[Path, typer.Option(help="The secret key; generated if the file is missing.")],
+    bits: BitsOption = 256,
+    out: Annotated[Path | None, typer.Option(help="The file of the marked model.")] = None,
+) -> Output:
+    """Embed an owner's watermark in an exported model, and register it with the run."""
+    from ...marks.models import embed_mark
+
+    path = out or model.with_name(f"{model.stem}-{owner}{model.suffix}")
+    number = embed_mark(model, path, run=run, owner=owner, key=key, bits=bits).number
+    facts = [
+        ("model", f"{path}: carries {bits} bits of {owner}"),
+        ("key", f"{key}: keep it secret; it is the proof"),
+        ("mark", f"number {number} of the register"),
+    ]
+    data = {"model": str(path), "owner": owner, "bits": bits, "registration": number}
+    return Output([Facts(facts)], data)
+
+
+@command(
+    watermark,
+    "watermark extract leaked.safetensors --key mine.key --key theirs.key --run runs/quickstart",
+)
+def extract(
+    model: ModelArgument,
+    key: Annotated[list[Path], typer.Option(help="The secret key of a mark; repeatable.")],
+    bits: BitsOption = 256,
+    run: Annotated[
+        Path | None, typer.Option(metavar="RUN", help="The run whose register settles claims.")
+    ] = None,
+    original: Annotated[
+        Path | None,
+        typer.Option(help="The watermarked model, used to undo a permutation of hidden units."),
+    ] = None,
+) -> Output:
+    """Detect watermarks in a model, and show whose claim was registered first.
+
+    Exit status: 0 a mark was found, 1 none, 2 usage or I/O.
+    """
+    from ...marks.models import find_marks
+
+    marks, claim = find_marks(model, key, bits=bits, run=run, original=original)
+    rows = [
+        (
+            each.key,
+            "found" if each.found else "not found",
+            f"{each.errors} of {each.bits}",
+            f"{each.p_value:.1e}",
+            "-" if each.owner is None else f"{each.registration}, {each.owner}",
+        )
+        for each in marks
+    ]
+    parts: list[Part] = [Table(("key", "mark", "wrong bits", "p-value", "registered"), rows)]
+    if claim is not None:
+        parts += ["", f"the earliest registration is that of {claim.name}: its claim stands"]
+    data = {"marks": list(map(asdict, marks)), "owner": None if claim is None else claim.name}
+    return Output(parts, data, 0 if any(each.found for each in marks) else 1)
+
+
+@command(watermark, "watermark trace leaked.safetensors --run runs/quickstart")
+def trace(model: ModelArgument, run: RunOption) -> Output:
+    """Identify whose copy a leaked model came from, even if several copies were averaged.
+
+    Exit status: 0 a recipient was identified, 1 none, 2 usage or I/O.
+    """
+    from ...marks.models import trace_copies
+    from ...views.marks import model_trace_output
+
+    return model_trace_output(trace_copies(model, run))
+
+
+@command(
+    watermark,
+    "watermark trained-on found.safetensors --images scans.npz --key data.key --for university",
+)
+def trained_on(
+    model: ModelArgument,
+    images: Annotated[Path, typer.Option(help="An .npz file of images to probe the model with.")],
+    key: Annotated[Path, typer.Option(help="The secret key of `tclearn data mark --learnable`.")],
+    destinations: Annotated[
+        list[str], typer.Option("--for", metavar="NAME", help="A recipient; repeatable.")
+    ],
+) -> Output:
+    """Test whether a model was trained on watermarked images (an indication, not a proof).
+
+    Exit status: 0 a watermark was detected, 1 none, 2 usage or I/O.
+    """
+    from ...marks.data_tracing import trace_model
+    from ...marks.keys import read_key
+    from ...views.marks import training_trace_output
+
+    return training_trace_output(trace_model(model, images, read_key(key), destinations))

@@ -1,0 +1,165 @@
+"""``tclearn run`` and ``screen``."""
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from functools import partial
+from itertools import chain
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Final
+
+import typer
+
+from ...errors import MisfitError, ScenarioError
+from ...system.signals import stop_on_signal
+from ...text.parts import Output
+from ...text.shell import command_line
+from ...text.words import percent, seconds
+from ..bar import progress_bar
+from ..command import command
+from ..newest import numbered_run_note
+from ..options import DataOption, QuietOption, ScenarioArgument, SeedOption, SetOption, with_seed
+
+if TYPE_CHECKING:
+    from ...coalition.outcome import RoundRow
+    from ...runs.running import Progress
+
+LINE_COUNT_MAX: Final = 60
+"""Rounds printed during a run; longer runs print the rejected ones and every n-th."""
+
+commands = typer.Typer()
+_stopping = partial(stop_on_signal, "stopping; the event under way ends first")
+
+
+@command(commands, "run quickstart --seed 7 --out runs/seven", runs_code=True)
+def run(
+    scenario: ScenarioArgument,
+    seed: SeedOption = None,
+    out: Annotated[
+        Path | None, typer.Option(help="The directory of the run; by default in ./runs.")
+    ] = None,
+    data: DataOption = None,
+    overrides: SetOption = None,
+    quiet: QuietOption = False,
+    resume: Annotated[
+        bool,
+        typer.Option(help="Resume an interrupted run; SCENARIO is its directory."),
+    ] = False,
+) -> Output:
+    """Run a scenario, and write its ledgers, models and tables to a directory.
+
+    Exit status: 0 as expected, 1 not as expected, 2 usage or I/O, 3 undecided.
+    """
+    from ...runs import running
+    from ...runs.words import repeating, without_places
+    from ...scenario.load import placed
+    from ...views.run import counterexample, run_output
+    from ..named import scenario_named
+    from ..quorum_check import warn_of_disjoint_quorums
+
+    if resume:
+        if seed is not None or out is not None or overrides:
+            raise typer.BadParameter("--resume cannot be combined with --seed, --out or --set")
+        return _resume(Path(scenario), data, quiet=quiet)
+    settings = list(overrides or ())
+    if data is not None:
+        settings.append(f"data.source={os.path.relpath(data)}")
+    loaded = scenario_named(scenario, with_seed(settings, seed))
+    running.check_ready(loaded, out)
+    warn_of_disjoint_quorums(loaded)
+    repeat = repeating(scenario, loaded, settings)
+    stored = command_line(without_places(repeat))
+    try:
+        with _round_printer(loaded.rounds, quiet=quiet) as progress:
+            result = running.run(loaded, out, progress, stopping=_stopping, repeat=stored)
+    except MisfitError as error:
+        raise placed(error, scenario, with_seed(settings, seed)) from None
+    output = run_output(result, command_line(repeat))
+    if quiet:
+        notes = [] if out else numbered_run_note(result.path, loaded.name)
+        return replace(output, parts=(), notes=notes)
+    if result.stopped_by is not None:
+        return output
+    return replace(output, parts=chain(output.parts, counterexample(loaded, result.facts)))
+
+
+def _resume(directory: Path, data: Path | None, *, quiet: bool) -> Output:
+    from ...runs.resuming import inputs_to_go_on
+    from ...runs.running import go_on
+    from ...views.run import run_output
+
+    inputs = inputs_to_go_on(directory, data)
+    with _round_printer(inputs.scenario.rounds, quiet=quiet) as progress:
+        result = go_on(directory, inputs, progress, stopping=_stopping)
+    output = run_output(result, result.facts.repeat or "")
+    return replace(output, parts=()) if quiet else output
+
+
+@contextmanager
+def _round_printer(rounds: int, *, quiet: bool) -> Iterator["Progress"]:
+    """Print rounds above a progress bar as they are decided."""
+    from ...views.run import round_line
+
+    every = -(-rounds // LINE_COUNT_MAX)
+
+    def show(row: "RoundRow") -> None:
+        score = "" if row.global_score is None else f", G {percent(row.global_score)}"
+        bar.step(f"round {row.height}{score}, simulated {seconds(row.decided_us)}", row.height)
+        if row.height % every == 0 or row.type.value == "rejected":
+            bar.tell(round_line(row))
+
+    with progress_bar(counted=True, on_stdout=True, hidden=quiet) as bar:
+        bar.step("loading torch and the data", total=rounds + 1)
+        yield show
+
+
+@command(commands, "screen", "screen --cohort ageing --patients 100", "screen runs/mine")
+def screen(
+    directory: Annotated[
+        Path | None,
+        typer.Argument(metavar="[RUN]", help="Screen the test set of a run with its model."),
+    ] = None,
+    cohort: Annotated[
+        str | None,
+        typer.Option(
+            metavar="NAME|FILE",
+            help="breast-cancer, ageing, or the table oasis_longitudinal.csv of OASIS-2.",
+        ),
+    ] = None,
+    model: Annotated[
+        str, typer.Option(metavar="KIND", help="The model to train: logistic or mlp.")
+    ] = "logistic",
+    patients: Annotated[
+        int, typer.Option(metavar="N", min=1, max=100_000, help="Patients to screen.")
+    ] = 50,
+    seed: Annotated[int, typer.Option(metavar="N", min=0, help="Selects the volunteers.")] = 42,
+    join: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            help="Write the records of patients who join a study, as data for `run`.",
+        ),
+    ] = None,
+) -> Output:
+    """Screen patients with encrypted records and model, and compare with plaintext results."""
+    if directory is not None and (cohort is not None or join is not None):
+        raise ScenarioError("a RUN has its own cohort and model; leave out --cohort and --join")
+    from ...runs.screening import KINDS, screen_run, train_and_screen
+    from ...views.screen import screening_output
+
+    if model not in KINDS:
+        raise ScenarioError(f"--model {model}: expected {' or '.join(KINDS)}")
+    with progress_bar() as bar:
+        advance = partial(bar.advance, bar.add_task("screening", total=patients))
+        if directory is not None:
+            return screening_output(*screen_run(directory, patients, advance), {})
+        result = train_and_screen(
+            cohort=cohort or "breast-cancer",
+            model=model,
+            count=patients,
+            seed=seed,
+            joined=join,
+            advance=advance,
+        )
+    return screening_output(*result)

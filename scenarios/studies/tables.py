@@ -1,0 +1,161 @@
+"""The results of a study as tables and lines."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from ..text.parts import Part, Span, Table, Text, bad, dim, expectation, good, unsure
+from ..text.shell import command_line, shell_word
+from ..text.words import or_dash
+from .axes import named
+from .measures import BESIDE, MEASURES
+
+VIOLATION_COUNT_MAX = 8
+"""The most cells with violations that are named."""
+
+ROW_COUNT_MAX = 200
+"""The most rows that are printed; the results have all."""
+
+
+def result_parts(results: Mapping[str, Any], directory: Path) -> Iterator[Part]:
+    """Yield the thresholds or estimates, the expectations, and where the files are."""
+    if results["worst"]:
+        yield from (_worst(results), "")
+    yield _thresholds(results) if results["thresholds"] else _cells(results)
+    if (hidden := len(results["thresholds"] or results["cells"]) - ROW_COUNT_MAX) > 0:
+        yield dim(f"and {hidden} more in the results")
+    if any(map(_bound, results["thresholds"])):
+        yield (
+            f"at most: upper {results['question']['confidence']:.0%} confidence limit for the "
+            "violation rate at the largest tolerated number"
+        )
+    yield from ("", *_violations(results, directory))
+    for each in results["expectations"]:
+        mark = good("met    ") if each["met"] else bad("not met")
+        yield mark, f"  {each['expects']}: {each['found']}"
+    if results["expectations"]:
+        yield expectation(results["as_expected"])
+    replications = sum(cell["replications"] for cell in results["cells"])
+    yield f"computed    {replications} replications in {len(results['cells'])} cells"
+    yield f"results     {shell_word(str(directory / 'results.json'))}"
+    yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
+
+
+def _violations(results: Mapping[str, Any], directory: Path) -> Iterator[Text]:
+    """Where safety was violated, and the command that shows the run."""
+    found = [
+        (cell, of, seen)
+        for cell in results["cells"]
+        for of, seen in cell["violations"].items()
+        if seen["count"]
+    ]
+    for cell, of, seen in found[:VIOLATION_COUNT_MAX]:
+        words = ["tclearn", "study", str(directory), "--show", cell["id"], str(seen["first"][0])]
+        often = f"{seen['count']} of {seen['replications']} runs"
+        yield bad(of), f" violated in {often}: {command_line(words)}"
+    if len(found) > VIOLATION_COUNT_MAX:
+        yield dim(f"and in {len(found) - VIOLATION_COUNT_MAX} more cells: the results name them")
+
+
+def _thresholds(results: Mapping[str, Any]) -> Table:
+    names = [axis["name"] for axis in results["axes"] if axis["name"] != "faulty"]
+    sized = "hospitals" not in names
+    rows = [
+        (
+            *(_label(each["axes"][name]) for name in names),
+            *([str(each["hospitals"])] if sized else []),
+            each["of"],
+            *map(or_dash, each["interval"]),
+            "" if each["theory_interval"] is None else _theory(*each["theory_interval"]),
+            _agreement(each),
+        )
+        for each in results["thresholds"][:ROW_COUNT_MAX]
+    ]
+    axes = [*map(_heading, names), *(["n"] if sized else [])]
+    return Table([*axes, "of", "holds", "breaks", "theory", ""], rows)
+
+
+def _worst(results: Mapping[str, Any]) -> Table:
+    """The worst value over one axis, which an attacker would choose."""
+    axis = results["question"]["worst_over"]
+    names = [each["name"] for each in results["axes"] if each["name"] != axis]
+    rows = [
+        (*(_label(each["axes"][name]) for name in (*names, axis)), value(each["value"], each["of"]))
+        for each in results["worst"][:ROW_COUNT_MAX]
+    ]
+    return Table([*map(_heading, names), f"worst {axis}", results["question"]["of"]], rows)
+
+
+def _bound(threshold: Mapping[str, Any]) -> str:
+    """Of safety: how often it may be violated at most where no run showed it."""
+    held = threshold["interval"][0]
+    for probe in threshold["probes"]:
+        if probe["faulty"] == held and "at_most" in probe:
+            return f"at most {probe['at_most'] * 100:.2g} %"
+    return ""
+
+
+def _theory(held: int | None, broken: int | None) -> str:
+    if broken is None:
+        return "never"
+    return f"{'-' if held is None else held} | {broken}"
+
+
+def _agreement(threshold: Mapping[str, Any]) -> Text:
+    bound = _bound(threshold)
+    if not threshold["decided"]:
+        verdict = unsure(threshold["note"])
+    elif threshold["agrees"] is None:
+        return bound
+    else:
+        verdict = good("agrees") if threshold["agrees"] else bad("differs")
+    return verdict, f"; {bound}" if bound else ""
+
+
+def _cells(results: Mapping[str, Any]) -> Table:
+    names = [axis["name"] for axis in results["axes"]]
+    question = results["question"]
+    head = {
+        "rate": f"rate of {question['is']}",
+        "mean": "mean",
+        "difference": f"more than {named(question['against'])}",
+    }.get(question["kind"], f"{question['quantile']:.0%} quantile")
+    theory = any(cell["estimate"]["theory"] is not None for cell in results["cells"])
+    beside = BESIDE.get(question["of"], {})
+    columns = [*map(_heading, names), "of", head, f"{question['confidence']:.0%} interval"]
+    columns += [*beside.values(), *(["theory"] if theory else []), "replications"]
+    rows: list[Sequence[Text]] = []
+    for cell in results["cells"][:ROW_COUNT_MAX]:
+        found = cell["estimate"]
+        of = found["of"]
+        row = [*(_label(cell["axes"][name]) for name in names), of, value(found["value"], of)]
+        row.append(f"{value(found['low'], of)} to {value(found['high'], of)}")
+        row += [value(cell["measures"][each]["mean"], each) for each in beside]
+        if theory:
+            row.append("" if found["theory"] is None else value(found["theory"], of))
+        rows.append([*row, Span(str(cell["replications"]), number=True)])
+    return Table(columns, rows)
+
+
+def value(number: float | None, of: str) -> str:
+    """A value of a measure as people read it: rates in per cent, times in seconds."""
+    if number is None:
+        return "-"
+    measure = MEASURES[of]
+    if measure.kind == "status":
+        return f"{number:.1%}"
+    match measure.unit:
+        case "us":
+            return f"{number / 1e6:.3f} s"
+        case "ppm":
+            return f"{number / 1e6:.1%}"
+        case unit:
+            return f"{number:,.6g} {unit}".rstrip()
+
+
+def _label(label: object) -> str:
+    return str(label).lower() if isinstance(label, bool) else str(label)
+
+
+def _heading(axis: str) -> str:
+    return axis.rpartition(".")[2]

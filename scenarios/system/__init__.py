@@ -1,0 +1,1 @@
+"""Operating-system services of commands and Python functions: files, signals, processes."""

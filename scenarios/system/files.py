@@ -1,0 +1,144 @@
+"""Files that a user names. They are written completely or not at all, and overwrite nothing."""
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import TextIO, TypeVar
+
+from tclearn.ledger.errors import LedgerError, StoreError
+from tclearn.ledger.storage.durability import create_file, open_regular, read_regular, replace_file
+
+from ..text.markup import PAGE_BEGINNING
+
+T = TypeVar("T")
+
+
+INPUT_SIZE_MAX = 64 * 1024 * 1024
+"""Bytes of an anchor, a policy or an earlier report."""
+
+
+def read_input(path: Path) -> bytes:
+    """The bytes of a small file that a user names.
+
+    Raises:
+        StoreError: When it cannot be read or is too large.
+    """
+    try:
+        return read_regular(path, INPUT_SIZE_MAX)
+    except OSError as error:
+        raise StoreError(f"cannot read {path}: {error.strerror}") from None
+
+
+def parsed(parse: Callable[[bytes], T], path: Path) -> T:
+    """What stands in a small file that a user names.
+
+    Raises:
+        StoreError: When it cannot be read, or is something else; it names the file.
+    """
+    data = read_input(path)
+    try:
+        return parse(data)
+    except LedgerError as error:
+        raise StoreError(f"{path}: {error}") from None
+
+
+def write_new(files: dict[Path, bytes], option: str = "--out", *, parents: bool = False) -> None:
+    """Create files that belong together, and with `parents` their folders. Errors name `option`.
+
+    Raises:
+        StoreError: When one is there or cannot be written; then none is left.
+    """
+    for path in files:
+        check_new(path, option)
+    written: list[Path] = []
+    try:
+        for path, content in files.items():
+            if parents:
+                path.parent.mkdir(parents=True, exist_ok=True)
+            create_file(path, content)
+            written.append(path)
+    except OSError as error:
+        for each in written:
+            with suppress(OSError):
+                each.unlink()
+        raise cannot_write(path, error, option) from None
+
+
+@contextmanager
+def new_text(path: Path) -> Iterator[TextIO]:
+    """A new text file to write into; it is gone again if that fails.
+
+    Raises:
+        StoreError: When one is there or cannot be written.
+    """
+    check_new(path)
+    try:
+        stream = path.open("x", encoding="utf-8", newline="")
+    except OSError as error:
+        raise cannot_write(path, error) from None
+    try:
+        with stream:
+            yield stream
+    except BaseException as error:
+        path.unlink(missing_ok=True)
+        if isinstance(error, OSError):
+            raise cannot_write(path, error) from None
+        raise
+
+
+def beside(directory: Path, suffix: str) -> Path:
+    """The path beside a directory that is called like it, and this: of `.`, too."""
+    if directory.name in ("", ".."):
+        directory = directory.resolve()
+    return directory.parent / f"{directory.name}{suffix}"
+
+
+def check_new(path: Path, option: str = "--out") -> None:
+    """Check that nothing is there yet: before a command works for minutes.
+
+    Raises:
+        StoreError: When something is.
+    """
+    if path.exists() or path.is_symlink():
+        raise StoreError(f"{path} exists; give another file with {option}, or remove it")
+
+
+def write_page(path: Path, html: str, option: str = "--out") -> int:
+    """Write a page, over an earlier one of ours if there is one; its size in bytes.
+
+    Raises:
+        StoreError: When something else is there, or it cannot be written.
+    """
+    check_page(path, option)
+    # The name of a folder may hold bytes that are no text: they are shown as everywhere.
+    content = html.encode(errors="backslashreplace")
+    try:
+        replace_file(path, content)
+    except OSError as error:
+        raise cannot_write(path, error, option) from None
+    return len(content)
+
+
+def check_page(path: Path, option: str = "--out") -> None:
+    """Check that nothing is lost when a page is written.
+
+    Raises:
+        StoreError: When something else is there, or no place for it.
+    """
+    if path.is_dir():
+        raise StoreError(f"cannot write {path}: it is a directory; give a file with {option}")
+    if not path.parent.is_dir():
+        raise StoreError(f"cannot write {path}: there is no directory {path.parent}; make it")
+    if path.exists() and not _is_page(path):
+        raise StoreError(f"{path} is there already and no page of tclearn; give another {option}")
+
+
+def cannot_write(path: Path, error: OSError, option: str = "--out") -> StoreError:
+    """The error of a file that cannot be written."""
+    return StoreError(f"cannot write {path}: {error.strerror}; give another place with {option}")
+
+
+def _is_page(path: Path) -> bool:
+    with suppress(OSError), open_regular(path) as file:
+        return file.read(len(PAGE_BEGINNING)) == PAGE_BEGINNING.encode()
+    return False

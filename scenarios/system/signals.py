@@ -1,0 +1,77 @@
+"""Signals that ask long work to stop, and messages that are safe to write from a handler."""
+
+import os
+import signal
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from threading import current_thread, main_thread
+from types import FrameType
+
+from ..scenario.permission import code_is_allowed
+from ..text.words import printable
+
+SIGNALS = (signal.SIGINT, signal.SIGTERM)
+"""What asks the program to end."""
+
+
+def say(message: str) -> None:
+    """Write to stderr, past every buffer: a signal may have come while one is in use."""
+    lines = "".join(f"tclearn: {printable(line)}\n" for line in message.split("\n"))
+    with suppress(OSError):
+        os.write(2, lines.encode(errors="backslashreplace"))
+
+
+class Stop:
+    """Remembers the first signal."""
+
+    def __init__(self, words: str) -> None:
+        """Wait for none yet.
+
+        Args:
+            words: What to say when it comes.
+        """
+        self._words = words
+        self._number: int | None = None
+
+    def signal(self) -> int | None:
+        """The signal that asks to stop, if one came."""
+        return self._number
+
+    def asked(self) -> bool:
+        """Whether one came."""
+        return self._number is not None
+
+    def receive(self, number: int, _: FrameType | None) -> None:
+        """Take a signal; the first counts.
+
+        Raises:
+            KeyboardInterrupt: A second one, where a user's code may be what does not end.
+        """
+        if self._number is None:
+            self._number = number
+            say(self._words)
+        elif code_is_allowed():
+            raise KeyboardInterrupt
+
+
+@contextmanager
+def stop_on_signal(words: str) -> Iterator[Stop]:
+    """Take signals while something long is done.
+
+    Args:
+        words: What to say when one comes.
+    """
+    stop = Stop(words)
+    if current_thread() is not main_thread():  # Python gives signals to the main one
+        yield stop
+        return
+    before = {number: signal.signal(number, stop.receive) for number in SIGNALS}
+    try:
+        yield stop
+    except KeyboardInterrupt as error:
+        for note in getattr(error, "__notes__", ()):  # where a user's code was
+            say(note)
+        raise
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)

@@ -1,0 +1,137 @@
+"""Lines and tables as values, independent of where they are shown.
+
+Strings are always plain text. The writers (`terminal`, `markup`) escape them, so text from a user
+or a file can never act as markup or move the cursor.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import KW_ONLY, dataclass
+from typing import Literal, TypeAlias
+
+Role: TypeAlias = Literal[
+    "accepted",
+    "rejected",
+    "undecided",
+    "global",
+    "local",
+    "neutral",
+    "faint",
+    "text",
+    "series-1",
+    "series-2",
+    "series-3",
+    "series-4",
+    "series-5",
+    "series-6",
+    "series-7",
+    "series-8",
+]
+"""What a colour means."""
+
+
+@dataclass(frozen=True, slots=True)
+class Span:
+    """Text with a style."""
+
+    text: str
+    role: Role | None = None
+    """The colour; None for that of ordinary text."""
+    _: KW_ONLY
+    bold: bool = False
+    number: bool = False
+    """Right-aligned in a table."""
+    code: bool = False
+    """A digest or a command."""
+
+
+Text: TypeAlias = str | Span | tuple[str | Span, ...]
+"""One line, or one cell of a table."""
+
+
+@dataclass(frozen=True, slots=True)
+class Table:
+    """Rows of cells under column headings."""
+
+    columns: Sequence[str]
+    rows: Sequence[Sequence[Text]]
+    _: KW_ONLY
+    title: str = ""
+    """The heading on a page."""
+    about: str = ""
+    """The caption on a page."""
+    key: str = ""
+    """A stable id within a page."""
+    filtered: bool = False
+    """Whether a page offers a field that filters the rows."""
+
+
+@dataclass(frozen=True, slots=True)
+class Facts:
+    """Named values, one per line. Paths and digests are never wrapped, so they can be copied."""
+
+    rows: Sequence[tuple[str, Text]]
+
+
+@dataclass(frozen=True, slots=True)
+class Verbatim:
+    """The content of a file, such as YAML or CSV: written unchanged, with its own line ends."""
+
+    text: str
+
+
+Part: TypeAlias = Text | Table | Facts | Verbatim
+
+
+@dataclass(frozen=True, slots=True)
+class Output:
+    """The result of a command, in all the forms in which it can be shown."""
+
+    parts: Iterable[Part] = ()
+    """For readers. A generator is consumed only if the text is printed."""
+    data: object = None
+    """For ``--json``: a value, or a function that computes it. None if there is no result."""
+    status: int = 0
+    """The exit status: 0 as expected or valid, 1 not, 2 bad usage or input, 3 undecided."""
+    notes: Sequence[str] = ()
+    """Written to stderr after the result."""
+
+
+def good(text: str) -> Span:
+    """Style a favourable result."""
+    return Span(text, "accepted")
+
+
+def bad(text: str) -> Span:
+    """Style an unfavourable result."""
+    return Span(text, "rejected")
+
+
+def unsure(text: str) -> Span:
+    """Style an undecided result or a warning."""
+    return Span(text, "undecided")
+
+
+def dim(text: str) -> Span:
+    """Style a side remark."""
+    return Span(text, "neutral")
+
+
+def bold(text: str) -> Span:
+    """Style a heading."""
+    return Span(text, bold=True)
+
+
+def expectation(met: bool) -> Span:
+    """State whether a result is what the scenario or study expects."""
+    return good("as expected") if met else bad("not as expected")
+
+
+def spans(text: Text) -> Iterator[Span]:
+    """Yield the pieces of a line or cell."""
+    for piece in text if isinstance(text, tuple) else (text,):
+        yield Span(piece) if isinstance(piece, str) else piece
+
+
+def unstyled(text: Text) -> str:
+    """Return a line or cell without its styles."""
+    return "".join(span.text for span in spans(text))

@@ -1,0 +1,47 @@
+"""What each observer of a run can read, as a table and as JSON."""
+
+from collections.abc import Iterator
+from dataclasses import asdict
+from pathlib import Path
+
+from ..observers.matrix import Matrix
+from ..replay.report import ReplayReport
+from ..text.parts import Output, Part, Table, bad, unsure
+
+
+def observers_output(run: Path, matrix: Matrix | None, report: ReplayReport) -> Output:
+    """Show one row per observer; `matrix` is None if the run could not be replayed."""
+    data = {
+        "run": str(run),
+        "matrix": None if matrix is None else asdict(matrix),
+        "differences": [asdict(each) for each in report.findings],
+        "unchecked": list(report.unchecked),
+    }
+    status = 3 if matrix is None else 1 if report.findings else 0
+    return Output(_parts(matrix, report), data, status)
+
+
+def _parts(matrix: Matrix | None, report: ReplayReport) -> Iterator[Part]:
+    if matrix is not None:
+        rows = [
+            (
+                row.observer,
+                _share(row.updates, row.updates_of),
+                _share(row.sums, matrix.sums),
+                _share(row.models, matrix.models),
+                f"{row.read_ppm / 10_000:.0f} %",
+            )
+            for row in matrix.rows
+        ]
+        yield Table(("who", "updates of others", "sums", "models", "of the traffic"), rows)
+    if report.findings:
+        yield ""
+        yield bad("the replay differs from the recorded run"), ": see tclearn replay"
+    for each in report.unchecked:
+        yield unsure("not compared"), f" {each}"
+
+
+def _share(opened: int, there: int) -> str:
+    if opened == 0:
+        return "nothing" if there else "-"
+    return f"all {there}" if opened == there else f"{opened} of {there}"

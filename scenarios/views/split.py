@@ -1,0 +1,42 @@
+"""The split of a data set among hospitals, as text and JSON."""
+
+from dataclasses import asdict
+
+import numpy as np
+
+from tclearn.fl.cohort import Dataset
+from tclearn.fl.cohort.summary import summary
+
+from ..reports.data_dictionary import about, aligned, counts, figures
+from ..scenario.data import division_of
+from ..scenario.scenario import Scenario
+from ..scenario.streams import stream_seed
+from ..text.parts import Output
+
+
+def split_output(scenario: Scenario, dataset: Dataset) -> Output:
+    """Show the sets that a run of the scenario works with."""
+    division = division_of(scenario, dataset, stream_seed(scenario.seed, "cohort"))
+    rows = {"G": division.global_rows, "T": division.test_rows, "root": division.root_rows}
+    sets = {key: summary(dataset, each) for key, each in rows.items() if len(each)}
+    for hospital, (train, local) in zip(scenario.hospitals, division.hospitals, strict=True):
+        sets[f"{hospital}, trains on"] = summary(dataset, train)
+        sets[f"{hospital}, L"] = summary(dataset, local)
+    table = aligned(counts(dataset, "set", sets))
+    data = {"seed": scenario.seed, "sets": {key: asdict(each) for key, each in sets.items()}}
+    return Output(
+        [about(dataset), "", table, "", _remarks(scenario, dataset)], figures(dataset) | data
+    )
+
+
+def _remarks(scenario: Scenario, dataset: Dataset) -> str:
+    """What holds of the division, and what a reader should know of it."""
+    fitted = {"global": "G alone", "federated": "sums over the hospitals' training sets"}
+    gaps = "Gaps are filled and features" if np.isnan(dataset.measurements).any() else "Features"
+    said = (
+        "No row and no patient stands in two sets. "
+        f"{gaps} are scaled by {fitted[scenario.data.prepare.fit]}."
+    )
+    if not scenario.data.test_fraction_ppm and dataset.reserved is None:
+        said += " There is no T: give data.test_fraction to have results on patients nobody saw."
+    return said
