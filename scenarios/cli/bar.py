@@ -41,8 +41,10 @@ class Bar(Progress):
 
     def step(self, what: str, done: int = 0, total: int | None = None) -> None:
         """Show the current step of work that has a single task."""
-        task = self.task_ids[0] if self.task_ids else self.add_task(what, total=total)
-        self.update(task, description=what, completed=done, total=total)
+        if self.task_ids:
+            self.update(self.task_ids[0], description=what, completed=done, total=total)
+        else:
+            self.add_task(what, completed=done, total=total)
 
     def update(self, task_id: TaskID, **changes: Any) -> None:
         """Change a task as `rich.progress.Progress` does."""

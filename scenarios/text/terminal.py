@@ -1,6 +1,7 @@
 """Writes lines and tables to a terminal, or to a string without colours."""
 
-from collections.abc import Iterable
+import re
+from collections.abc import Iterable, Sequence
 from io import StringIO
 from typing import Final
 
@@ -14,8 +15,12 @@ from .words import printable
 
 PLAIN_WIDTH: Final = 120
 """The width of tables in a string."""
-WORD_MAX: Final = 24
-"""The longest word that a narrow table keeps on one line."""
+LABEL_MAX: Final = 32
+"""The widest column of names or numbers; a wider one holds prose."""
+PROSE_MIN: Final = 8
+"""The narrowest column of prose."""
+GAP: Final = 2
+"""Spaces between columns."""
 
 _COLOURS: Final[dict[Role | None, str]] = {
     "accepted": "green",
@@ -28,7 +33,7 @@ def write(console: Console, part: Part) -> None:
     """Print one part."""
     match part:
         case Table():
-            console.print(_table(part))
+            console.print(_table(part, console.width))
         case Facts(rows):
             width = max((len(name) for name, _ in rows), default=0)
             for name, value in rows:
@@ -54,21 +59,40 @@ def plain(parts: Iterable[Part]) -> str:
     return "\n".join(map(str.rstrip, text.getvalue().splitlines()))
 
 
-def _table(table: Table) -> rich.table.Table:
-    drawn = rich.table.Table(box=None, pad_edge=False)
-    for index, heading in enumerate(table.columns):
-        cells = [row[index] for row in table.rows if index < len(row)]
+def _table(table: Table, width: int) -> rich.table.Table:
+    columns = [
+        [heading, *(row[index] for row in table.rows if index < len(row))]
+        for index, heading in enumerate(table.columns)
+    ]
+    gaps = GAP * (len(columns) - 1)
+    widths = _widths([list(map(_styled, cells)) for cells in columns], width - gaps)
+    drawn = rich.table.Table(
+        box=None, padding=(0, GAP, 0, 0), pad_edge=False, width=sum(widths) + gaps
+    )
+    for cells, size in zip(columns, widths, strict=True):
         numbers = any(span.number for cell in cells for span in spans(cell))
-        longest = max(_longest_word(_styled(cell)) for cell in (heading, *cells))
         drawn.add_column(
-            _styled(heading),
-            justify="right" if numbers else "left",
-            min_width=min(longest, WORD_MAX),
-            overflow="fold",
+            _styled(cells[0]), justify="right" if numbers else "left", width=size, overflow="fold"
         )
     for row in table.rows:
         drawn.add_row(*map(_styled, row))
     return drawn
+
+
+def _widths(columns: Sequence[Sequence[rich.text.Text]], room: int) -> list[int]:
+    """Narrow the widest columns first. Names and numbers stay whole, where rich would cut them."""
+    widths = [
+        max(1, *(min(cell.cell_len, max(room, 2 * LABEL_MAX)) for cell in cells))
+        for cells in columns
+    ]
+    words = [max(1, *map(_longest_word, cells)) for cells in columns]
+    tight = [PROSE_MIN if widths[at] > LABEL_MAX else word for at, word in enumerate(words)]
+    for least in (words, tight):
+        while sum(widths) > room and (
+            loose := [at for at, n in enumerate(least) if widths[at] > n]
+        ):
+            widths[max(loose, key=widths.__getitem__)] -= 1
+    return widths
 
 
 def _styled(text: Text) -> rich.text.Text:
@@ -81,4 +105,5 @@ def _styled(text: Text) -> rich.text.Text:
 
 
 def _longest_word(line: rich.text.Text) -> int:
-    return max(map(len, line.plain.split()), default=0)
+    """The length of the longest word; the first includes its indentation."""
+    return max(map(len, re.findall(r"^ *\S+|\S+", line.plain)), default=0)

@@ -1,6 +1,6 @@
 """The results of tracing watermarks, as tables and JSON."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import asdict
 
 from tclearn.crypto.keys.identity import natural
@@ -9,14 +9,14 @@ from tclearn.fl.marks.signs import Match, named
 from ..text.parts import Output, Table
 
 
-def data_trace_output(matches: Sequence[Match]) -> Output:
+def data_trace_output(matches: tuple[Match, ...]) -> Output:
     """Show whose copy leaked data came from."""
     names = named(matches)
     verdict = f"taken from the copy for: {', '.join(names)}" if names else "no recipient identified"
     return _matches(matches, "named", verdict)
 
 
-def training_trace_output(matches: Sequence[Match]) -> Output:
+def training_trace_output(matches: tuple[Match, ...]) -> Output:
     """Show whose watermarked images a model has learned."""
     if names := named(matches):
         verdict = f"the model has learned the watermark in the images for {', '.join(names)}"
@@ -25,7 +25,7 @@ def training_trace_output(matches: Sequence[Match]) -> Output:
     return _matches(matches, "learned", verdict)
 
 
-def model_trace_output(by_height: Mapping[int, Sequence[Match]]) -> Output:
+def model_trace_output(by_height: Mapping[int, tuple[Match, ...]]) -> Output:
     """Show whose copy a leaked model came from."""
     names = sorted({name for each in by_height.values() for name in named(each)}, key=natural)
     matches = [(height, each) for height, some in by_height.items() for each in some]
@@ -36,7 +36,7 @@ def model_trace_output(by_height: Mapping[int, Sequence[Match]]) -> Output:
     return Output([table, "", verdict], {"named": names, "copies": copies}, 0 if names else 1)
 
 
-def _matches(matches: Sequence[Match], key: str, verdict: str) -> Output:
+def _matches(matches: tuple[Match, ...], key: str, verdict: str) -> Output:
     names = named(matches)
     rows = [(each.name, *_scores(each)) for each in matches]
     table = Table(("copy for", "z-score", "p-value"), rows)

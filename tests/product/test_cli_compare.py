@@ -157,7 +157,7 @@ def test_a_killed_run_has_gaps_where_it_wrote_nothing(one: Path, tmp_path: Path)
 def test_too_few_and_too_many_runs_are_one_sentence(one: Path) -> None:
     for count in (1, RUNS_MAX + 1):
         with pytest.raises(ScenarioError, match=f"expected 2 to {RUNS_MAX} runs .* found {count}"):
-            show(compare_command([one] * count))
+            compare([load_run(one)] * count)
 
 
 def test_what_is_no_run_is_usage(one: Path, tmp_path: Path) -> None:

@@ -26,7 +26,7 @@ def test_the_demo_accepts_once_and_refuses_five_times(tmp_path: Path) -> None:
     assert done.stdout.count("refused") == len(CHEATS)
     for cheat in CHEATS:
         assert cheat in done.stdout
-    assert "600 integers of norm 4,096 at most" in done.stdout
+    assert "600 integers of norm at most 4,096" in done.stdout
     assert list(tmp_path.iterdir()) == []
 
 

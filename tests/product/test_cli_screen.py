@@ -78,7 +78,7 @@ def test_faulty_words_are_answered_by_a_sentence(tmp_path: Path) -> None:
     faults = {
         ("screen", "--cohort", "oasis"): "oasis: no such cohort; there are breast-cancer, ageing",
         ("screen", "--model", "cnn"): "--model cnn: expected logistic or mlp",
-        ("screen", "x", "--cohort", "ageing"): "give a RUN, which has a cohort and a model",
+        ("screen", "x", "--cohort", "ageing"): "a RUN has its own cohort and model",
         ("run", "screening", "--set", "data.test_fraction=0%"): "patients in the test set T",
         (
             *("run", "screening", "--set"),
