@@ -13,11 +13,11 @@ from dataclasses import dataclass
 from typing import Final
 
 from tclearn.fl.model import parameter_count
+from tclearn.ledger.wire import Purpose
 from tclearn.scenarios.coalition.founding import found
 from tclearn.scenarios.coalition.outcome import Outcome
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.runtime.directory import MemoryRun
-from tclearn.scenarios.runtime.payload import Purpose
 from tclearn.scenarios.scenario.load import load
 
 ROUNDS: Final = 10

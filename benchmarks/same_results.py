@@ -54,7 +54,7 @@ UNSTABLE: Final = ("ledger", "blobs", "evidence", "lock", "files.key")
 
 _DIGEST: Final = (re.compile(r"\b(?:[0-9a-f]{2}/)?[0-9a-f]{16,}\b"), "DIGEST")
 _MASKED: Final = (
-    (re.compile(r'("(?:started|root|identity)": ?)"[^"]*"'), r"\1WORD"),
+    (re.compile(r'("(?:started|root|identity|note)": ?)"[^"]*"'), r"\1WORD"),
     (re.compile(r"\bblobs/sha256/\w+/\w+"), "EVIDENCE"),
     (re.compile(r'("(?:\w+_ms|worst_error|(?:key|record|model|score)_bytes)": )[-+.\de]+'), r"\1N"),
 )

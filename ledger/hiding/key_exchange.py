@@ -15,7 +15,7 @@ Source: RFC 9180 with X-Wing for the sealing; docs/secure-aggregation.md, epochs
 from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from itertools import combinations
-from typing import ClassVar, Final
+from typing import Final
 
 from tclearn.crypto.channel import KemPublicKey, Suite, kem_key, open_sealed, seal
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest, sha256
@@ -26,6 +26,7 @@ from tclearn.crypto.masking import derived, seed_commitment
 
 from ..errors import Violation
 from ..format.epoch import EpochCandidate
+from ..wire import Purpose, WireMessage
 from .keys import EpochKeys
 
 CARD_LABEL: Final = "tclearn/key-card/v1"
@@ -56,7 +57,7 @@ class KeyCard:
 
 
 @dataclass(frozen=True, slots=True)
-class KeyMessage:
+class KeyMessage(WireMessage):
     """A card on its way."""
 
     card: KeyCard
@@ -64,7 +65,7 @@ class KeyMessage:
     signature: bytes
     """Its owner's."""
 
-    waiting: ClassVar[bool] = False
+    purpose = Purpose.KEYS
 
     @property
     def slot(self) -> int:

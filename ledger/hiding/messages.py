@@ -2,13 +2,13 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import ClassVar
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import SeedOpening
 
 from ..format.collection import Answer
 from ..format.norm import decode_proof_file
+from ..wire import Checks, Purpose, WireMessage
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class Vectors:
 
 
 @dataclass(frozen=True, slots=True)
-class SeedMessage:
+class SeedMessage(WireMessage):
     """Seeds, shares and masked vectors of a collection. Not signed: each was committed to.
 
     Shown only of a collection that is on the sender's ledger.
@@ -58,6 +58,8 @@ class SeedMessage:
     vectors: Vectors | None = None
     """Its own hidden update, once all authors have said what they know of their masks."""
 
+    purpose = Purpose.OPENING
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire: names and numbers count as digests."""
@@ -66,11 +68,13 @@ class SeedMessage:
         vectors = 0 if shown is None else len(shown.payload) + len(shown.response)
         return 64 + len(self.own_seed) + 32 * pairs + 72 * len(self.shares) + vectors
 
-    waiting: ClassVar[bool] = False
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()
 
 
 @dataclass(frozen=True, slots=True)
-class AnswerMessage:
+class AnswerMessage(WireMessage):
     """What an author says of its masks once a sum did not open."""
 
     slot: int
@@ -79,6 +83,8 @@ class AnswerMessage:
     """What it says."""
     signature: bytes
     """Its own, over the answer."""
+
+    purpose = Purpose.OPENING
 
     @property
     def author(self) -> NodeId:
@@ -90,5 +96,3 @@ class AnswerMessage:
         """Bytes on the wire."""
         claims = 48 * (len(self.answer.own) + len(self.answer.others))
         return 64 + claims + len(self.signature)
-
-    waiting: ClassVar[bool] = False

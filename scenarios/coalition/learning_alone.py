@@ -40,9 +40,8 @@ from .monitor.recorder import Recorder
 from .on_test import on_test
 from .outcome import Outcome
 from .state.evidence_pool import EvidencePool
-from .state.proposing import end_of
 from .wire.messages import Draft
-from .wire.sealing import absent_core, accepted_core, rejected_core
+from .wire.sealing import absent_core, accepted_core, end_of, rejected_core
 
 UNSIGNED: Final = b""
 """What stands in the place of every signature."""

@@ -5,10 +5,11 @@ from dataclasses import dataclass, field
 
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.wire import Purpose
 
 from ..runtime.findings import Ending, Finding, Invariant, Status
 from ..runtime.network import Traffic
-from ..runtime.payload import Purpose, Work
+from ..runtime.payload import Work
 from .learning.privacy import PrivacyLoss
 from .learning.update_log import UpdateRow
 from .on_test import OnTest

@@ -10,14 +10,9 @@ from tclearn.consensus.messages import Input, Node, Output
 from tclearn.consensus.quorums.masks import Trust
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.keys.pair import PublicKey
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.ledger.hiding.kept_keys import KeptKeys
-from tclearn.ledger.storage.guards import SignState
-from tclearn.ledger.storage.opened_sums import SumState
-from tclearn.ledger.storage.segments import EPOCH_KEYS_FILE, SIGN_STATE_FILE, SUM_STATE_FILE
-from tclearn.ledger.storage.stores import Blobs, LedgerStore
+from tclearn.ledger.storage.stores import Blobs
 
 from ..adversaries import expanded
 from ..errors import MisfitError
@@ -32,16 +27,12 @@ from ..runtime.network import open_network
 from ..runtime.nodes import judging_node
 from ..runtime.own_adversary import OwnAdversary
 from ..runtime.plan import Plan, plan_of
-from ..runtime.trace import Hear, Trace, Word
-from ..scenario.faults import hospital_of
-from ..scenario.notices import Join, Replace
+from ..runtime.trace import Trace, Word
 from ..scenario.scenario import Scenario
 from .barriers import is_over, judge_again, links_after
 from .conclusion import End, conclude
 from .founding import Coalition, batch_training_of, files_key
 from .hospital.member import Hospital
-from .learning.batch_training import BatchTraining
-from .learning.learner import Learner
 from .learning.plan import TrainingPlan
 from .learning.poisoning import in_slots
 from .monitor.checker import InvariantChecker
@@ -51,11 +42,7 @@ from .monitor.secrecy import secrecy_of
 from .monitor.stall import StallDetector
 from .monitor.traffic_meter import TrafficMeter
 from .outcome import Outcome
-from .state.cosigner import Cosigner
-from .state.incarnation import Incarnation
-from .state.replica import Replica
-from .state.shared import Rules, RunSegment, Shared
-from .wire.signer import Signer
+from .state.shared import RunSegment, Shared
 from .wire.verifier import Verifier
 
 Stopped = Callable[[], int | None]
@@ -139,13 +126,19 @@ def simulate(
     with Trace(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
         patience_us, loses = scenario.protocol.catch_up_us, plan.loses_messages
         context = RunContext(clock, meter, monitor.externalized, trace.add, patience_us, loses)
-        shared = _shared(scenario, coalition, clock, monitor, trace.add, segment, plan)
-        batch = batch_training_of(scenario, coalition)
-        opening = partial(_open_incarnation, scenario, coalition, directory, batch)
-        hosts = [
-            _host(config, scenario, coalition, opening, context, shared, follower, ledgers)
-            for config in plan.configs
-        ]
+        shared = Shared(
+            scenario=scenario,
+            coalition=coalition,
+            directory=directory,
+            batch=batch_training_of(scenario, coalition),
+            verifier=Verifier(coalition.chain_id),
+            observer=monitor,
+            now=lambda: clock.now_us,
+            hear=trace.add,
+            segment=segment,
+            plan=plan,
+        )
+        hosts = [_host(config, context, shared, follower, ledgers) for config in plan.configs]
         _let_adversary_in(plan, scenario, coalition, clock, monitor, hosts)
         if barrier is not None:
             judge_again(hosts, checker, recorder)
@@ -215,63 +208,21 @@ def _known(
             yield host, member
 
 
-def _shared(
-    scenario: Scenario,
-    coalition: Coalition,
-    clock: Clock,
-    monitor: RunMonitor,
-    hear: Hear,
-    segment: RunSegment,
-    plan: Plan,
-) -> Shared:
-    """What all hospitals share."""
-    rules = Rules(
-        notices=scenario.notices,
-        told_keys=_told_keys(scenario, coalition),
-        chain_id=coalition.chain_id,
-        round_count=scenario.rounds,
-        scheme=scenario.training.scheme,
-        epoch_count=scenario.training.epochs,
-        proposal_timeout_us=scenario.protocol.proposal_timeout_us,
-        checkpoint_every=scenario.ledger.checkpoint_every,
-        pipeline=scenario.training.pipeline,
-        keeps_models=scenario.seals_files,
-        costs=coalition.costs,
-        genesis=coalition.genesis,
-    )
-    verifier = Verifier(coalition.chain_id)
-    return Shared(rules, verifier, monitor, lambda: clock.now_us, hear, segment, plan)
-
-
-def _told_keys(scenario: Scenario, coalition: Coalition) -> Mapping[NodeId, tuple[PublicKey, ...]]:
-    """What a hospital tells the members itself: who joins all its keys, who loses one the next."""
-    told: dict[NodeId, tuple[PublicKey, ...]] = {}
-    for each in scenario.notices:
-        if isinstance(each, Join | Replace):
-            first = (coalition.keys[each.hospital],) if isinstance(each, Join) else ()
-            keys = (*first, *coalition.later_keys.get(each.hospital, ()))
-            told[each.hospital] = tuple(key.public_key for key in keys)
-    return told
-
-
 def _host(
     config: InstanceConfig,
-    scenario: Scenario,
-    coalition: Coalition,
-    opening: Callable[[str], Incarnation],
     context: RunContext,
     shared: Shared,
     follower: Follower | None,
     ledgers: ExitStack,
 ) -> tuple[Host, Hospital]:
     """Make one instance of the run, with files that ``ledgers`` closes."""
-    member = Hospital(config, shared, partial(opening, config.instance))
-    ledgers.callback(member.close)
+    member = Hospital(config, shared)
+    ledgers.callback(member.stop)
     own = None if config.interposer is None else config.interposer.trusts
 
     def make_node() -> Node:
-        trust = trust_of(member, own, coalition)
-        node = judging_node(scenario.protocol, member.node, trust)
+        trust = trust_of(member, own, shared.coalition)
+        node = judging_node(shared.scenario.protocol, member.node, trust)
         return (
             node if follower is None else _Followed(node, config.instance, context.clock, follower)
         )
@@ -293,53 +244,6 @@ class _Followed:
         outputs = self.node.step(event)
         self.follower.stepped(self.instance, self.clock.now_us, event, outputs)
         return outputs
-
-
-def _open_incarnation(
-    scenario: Scenario,
-    coalition: Coalition,
-    directory: RunStore,
-    batch: BatchTraining,
-    instance: str,
-) -> Incarnation:
-    """Open the files of an instance; what they hold already is where it goes on."""
-    node = NodeId(hospital_of(instance))
-    store = directory.store(instance)
-    share = coalition.cohort.shares[scenario.hospitals.index(node)]
-    poisonings = coalition.poisonings.get(node, ())
-    learner = Learner(instance, node, share, coalition.plan, poisonings, batch)
-    with ExitStack() as opened:
-        replica = Replica(store, directory.models, coalition.genesis, coalition.first_model.file)
-        opened.callback(replica.close)
-        learner.stand(replica.model, replica.best_score)
-        if coalition.plan.thresholds.history:
-            pairs = reversed(replica.tried)
-            learner.remember((replica.file_of(base), replica.file_of(file)) for base, file in pairs)
-        state = SignState(store.guard(SIGN_STATE_FILE), durable=False)  # see `runtime.barrier`
-        opened.callback(state.close)
-        keys = (coalition.keys[node], *coalition.later_keys.get(node, ()))
-        signer = Signer(node, keys, coalition.chain_id, state)
-        sum_keys, opened_sums = coalition.sum_keys.get(node), None
-        if sum_keys is not None:
-            opened_sums = SumState(store.guard(SUM_STATE_FILE), durable=False)
-            opened.callback(opened_sums.close)
-        witness_key = coalition.witness_keys[node]
-        cosigner = Cosigner(node, witness_key, coalition.witnesses, coalition.chain_id, store)
-        kept = _kept_keys(node, coalition, store)
-        opened.pop_all()
-    mine = Incarnation(signer, learner, replica, cosigner, kept, sum_keys, opened_sums)
-    mine.apply_consent()
-    if replica.state.epoch is not None:
-        mine.follow(replica.state.epoch.said)
-    return mine
-
-
-def _kept_keys(node: NodeId, coalition: Coalition, store: LedgerStore) -> KeptKeys | None:
-    """The keys that a hospital has with the others; None where nobody needs any."""
-    first = coalition.first_secrets.get(node)
-    if first is None:
-        return None
-    return KeptKeys(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
 
 
 def _run(clock: Clock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped) -> End:

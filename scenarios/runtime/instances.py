@@ -25,6 +25,10 @@ class InstanceConfig:
     crashes: tuple[tuple[int, int | None], ...] = ()
     """When it stops and when it runs again, in microseconds; None for never."""
 
+    def instances_of(self, *hospitals: str) -> tuple[str, ...]:
+        """The peers that run under the keys of these hospitals, twins included."""
+        return tuple(peer for peer in self.peers if hospital_of(peer) in hospitals)
+
     def is_down(self, now_us: int) -> bool:
         """Whether it has stopped before a time and does not run yet."""
         return any(

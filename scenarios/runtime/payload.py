@@ -9,32 +9,16 @@ by itself and knows no clock, no network and no other host.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum, unique
-from typing import Protocol
+from typing import Any, Protocol
 
 from tclearn.consensus.messages import Accuse, Input, Validated
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.wire import Checks, WireMessage
+from tclearn.ledger.wire import Purpose as Purpose
 
 from .trace import Word
-
-
-@unique
-class Purpose(StrEnum):
-    """What a message, or a part of one, is for."""
-
-    UPDATE = "update"
-    PROPOSAL = "proposal"
-    MODEL = "model"
-    PROOF = "proof"
-    OPENING = "opening"
-    KEYS = "keys"
-    VERDICT = "verdict"
-    VOTE = "vote"
-    CATCH_UP = "catch-up"
-    CHECKPOINT = "checkpoint"
-    SEAL = "seal"
-    RECORDS = "records"
 
 
 @unique
@@ -75,7 +59,7 @@ class Message(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class SyncRequest:
+class SyncRequest(WireMessage):
     """A host that is behind, or was down, asks what it missed. Not signed: it only asks."""
 
     node: NodeId
@@ -88,14 +72,12 @@ class SyncRequest:
     size_bytes: int = 128
     """Bytes on the wire: chain, slot and name."""
 
-    @property
-    def slot(self) -> None:
-        """It belongs to no slot."""
+    slot = None
+    purpose = Purpose.CATCH_UP
 
-    @property
-    def waiting(self) -> bool:
-        """Nothing but an answer is asked for."""
-        return False
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()
 
 
 @dataclass(frozen=True, slots=True)
@@ -203,7 +185,7 @@ Effects = Sequence[Effect]
 
 
 class Payload(Protocol):
-    """What one host agrees about with the others."""
+    """What one host agrees about with the others. Each payload has its own message types."""
 
     verifies: bool
     """Whether messages take an effort; where none does, they are taken in on a shorter way."""
@@ -219,13 +201,13 @@ class Payload(Protocol):
     def open(self) -> Opening | Finished:
         """Open the slot after the last one that was decided."""
 
-    def describe(self, message: Message) -> Mapping[str, Word] | None:
+    def describe(self, message: Any) -> Mapping[str, Word] | None:
         """What a trace says of a message that arrives; None where it keeps nothing of it."""
 
-    def effort(self, message: Message) -> Cost:
+    def effort(self, message: Any) -> Cost:
         """What it takes to check a message."""
 
-    def handle(self, sender: str, message: Message) -> Effects:
+    def handle(self, sender: str, message: Any) -> Effects:
         """Take in a message of the open slot, or of none."""
 
     def due(self, key: str, slot: int | None) -> Effects:
@@ -286,7 +268,7 @@ class Light:
     def stop(self) -> None:
         """Nothing is lost."""
 
-    def effort(self, message: Message) -> Cost:
+    def effort(self, message: Any) -> Cost:
         """Nothing is signed, so nothing is verified."""
         return NO_COST
 

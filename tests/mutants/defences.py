@@ -266,8 +266,8 @@ _NEW_KEYS = (
     ),
     Defence(
         "who has left gets later models with the blocks that it reads",
-        "scenarios/coalition/hospital/member.py",
-        "if secret and request.node not in replica.state.members.nodes:",
+        "scenarios/coalition/hospital/catching_up.py",
+        "if secret and request.node not in state.members.nodes:",
         "if False:",
         _OBSERVERS + "who_has_left_or_not_joined_yet_is_sent_no_models",
     ),
@@ -298,9 +298,9 @@ _SETS = (
     ),
     Defence(
         "two sums whose difference is one update",
-        "scenarios/coalition/state/incarnation.py",
-        "hides = state.genesis.masks or self.sums is not None",
-        "hides = self.sums is not None",
+        "scenarios/coalition/sums/masked.py",
+        "hides = True",
+        "hides = False",
         _OTHERS + "after_a_refused_model_the_others_learn_on_without_who_is_away",
     ),
     Defence(
@@ -313,11 +313,12 @@ _SETS = (
     Defence(
         "seeds are shown before the ledger says whose updates count",
         "scenarios/coalition/hospital/contributing.py",
-        "return (Post(leaders, UpdateMessage(open_slot.slot, base, *signed)),)",
-        "seed = mine.masks.own_seed(open_slot.slot)\n"
-        "        early = SeedMessage(open_slot.slot + 1, self._node, seed)\n"
-        "        update = UpdateMessage(open_slot.slot, base, *signed)\n"
-        "        return Post(leaders, update), Post(leaders, early)",
+        "return (Post(slot.config.instances_of(slot.leader), own.message(slot)),)",
+        "from tclearn.ledger.hiding.messages import SeedMessage\n"
+        "        seed = slot.mine.masks.own_seed(slot.number)\n"
+        "        early = SeedMessage(slot.number + 1, slot.node, seed)\n"
+        "        leaders = slot.config.instances_of(slot.leader)\n"
+        "        return Post(leaders, own.message(slot)), Post(leaders, early)",
         _ROUNDS + "no_seed_is_shown_before_its_owner_has_the_collection_on_its_ledger",
     ),
     Defence(
@@ -481,7 +482,7 @@ _DRAWS = (
     Defence(
         "nobody says who is silent in a dispute",
         "scenarios/coalition/sums/unmasking.py",
-        "late = sorted(self._owing - self._late, key=natural)",
+        "late = sorted(self._progress.owing - self._progress.late, key=natural)",
         "late = list[NodeId]()",
         _ROUNDS + "who_says_nothing_in_a_dispute_is_named_as_silent",
     ),
@@ -662,9 +663,9 @@ _JOINT_KEY = (
     ),
     Defence(
         "two encrypted sums whose difference is one update",
-        "scenarios/coalition/state/incarnation.py",
-        "hides = state.genesis.masks or self.sums is not None",
-        "hides = state.genesis.masks",
+        "scenarios/coalition/sums/encrypted.py",
+        "hides = True",
+        "hides = False",
         _OTHERS + "two_sums_under_a_joint_key_do_not_say_their_difference",
     ),
     Defence(
@@ -677,7 +678,7 @@ _JOINT_KEY = (
     Defence(
         "a false part of a decryption in the name of an honest holder",
         "scenarios/coalition/sums/encrypted.py",
-        "self._shared.verifier.check_part(part, request, found.sum.name, state.members)",
+        "self._slot.verifier.check_part(part, request, found.sum.name, state.members)",
         "pass",
         _ENCRYPTING + "nobody_is_suspected_for_a_part_that_another_made_up",
     ),
@@ -698,14 +699,14 @@ _JOINT_KEY = (
     Defence(
         "a false part of a decryption loses the round",
         "scenarios/coalition/sums/encrypted.py",
-        "again = self._ask_others(found, open_slot, mine, keys)",
+        "again = self._ask_others(found)",
         "again: Effects = ()",
         _ENCRYPTING + "a_holder_that_gives_false_parts_is_suspected_and_costs_no_round",
     ),
     Defence(
         "the crash of a leader loses an encrypted sum",
         "scenarios/coalition/sums/encrypted.py",
-        "if asked is None or asked[0] != open_slot.slot:",
+        "if asked is None or asked[0] != self._slot.number:",
         "if True:",
         _ENCRYPTING + "a_crash_while_a_sum_is_opened_loses_nothing[its leader is answered]",
     ),

@@ -1,6 +1,5 @@
 """Updates are judged one by one: an attacker is contained and named, and no leader can cheat."""
 
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +11,7 @@ from tclearn.scenarios.coalition.founding import found as founded
 from tclearn.scenarios.coalition.hospital.judgement import COMBINED_REASON
 from tclearn.scenarios.coalition.learning.learner import Learner
 from tclearn.scenarios.coalition.learning_alone import learn
-from tclearn.scenarios.coalition.sums.clear import Combining
+from tclearn.scenarios.coalition.sums.clear import ClearAggregation
 from tclearn.scenarios.errors import MisfitError
 from tclearn.scenarios.replay.audit import audit_by_replay
 from tclearn.scenarios.scenario.load import parse
@@ -105,14 +104,15 @@ class _Cheat:
 def test_a_leader_that_combines_otherwise_is_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    original = Combining._admit
+    original = ClearAggregation._admit
 
-    def admit(self: Combining, open_slot: Any, mine: Any) -> Any:
-        if open_slot.leader == "hospital-2":
-            mine = replace(mine, learner=_Cheat(mine.learner))
-        return original(self, open_slot, mine)
+    def admit(self: ClearAggregation, parts: Any) -> Any:
+        with monkeypatch.context() as patch:
+            if self._slot.leader == "hospital-2":
+                patch.setattr(self._slot, "learner", _Cheat(self._slot.learner))
+            return original(self, parts)
 
-    monkeypatch.setattr(Combining, "_admit", admit)
+    monkeypatch.setattr(ClearAggregation, "_admit", admit)
     found = run(tmp_path, ADMITTING, rounds=3)
     assert found.types[:3] == ["accepted", "rejected", "accepted"]
     assert found.outcome.rounds[1].reject_reasons == {COMBINED_REASON: 5}

@@ -42,7 +42,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.scenarios.coalition.founding import found as founded
 from tclearn.scenarios.coalition.hospital.judgement import judge
 from tclearn.scenarios.coalition.state.evidence_pool import EvidencePool
-from tclearn.scenarios.coalition.state.incarnation import Incarnation
+from tclearn.scenarios.coalition.state.slot import Slot
 from tclearn.scenarios.coalition.wire.messages import Draft, ReviewRequest, UpdateMessage
 from tclearn.scenarios.runtime.host import Host
 from tclearn.scenarios.scenario.load import parse
@@ -475,9 +475,9 @@ def test_only_who_refused_a_hospital_itself_helps_to_quarantine_it(
     """hospital-4 refuses everything, and the patients of hospital-3 are unlike hospital-2's."""
     honest = judge
 
-    def unlike(slot: int, draft: Draft, mine: Incarnation, pool: EvidencePool, *rest: Any) -> Any:
-        took, answer = honest(slot, draft, mine, pool, *rest)
-        if pool._node == H3 and draft.core.proposer == H2:
+    def unlike(slot: Slot, draft: Draft, *rest: Any) -> Any:
+        took, answer = honest(slot, draft, *rest)
+        if slot.node == H3 and draft.core.proposer == H2:
             answer = replace(answer, accept=False, reason="local-score")
         return took, answer
 

@@ -39,6 +39,7 @@ from tclearn.scenarios.coalition.costs import CostProfile
 from tclearn.scenarios.coalition.founding import Coalition, found
 from tclearn.scenarios.coalition.hospital.judgement import judge
 from tclearn.scenarios.coalition.run import simulate
+from tclearn.scenarios.coalition.state.slot import Slot
 from tclearn.scenarios.runtime.directory import RunDirectory
 from tclearn.scenarios.runtime.findings import Invariant
 from tclearn.scenarios.scenario.load import parse, resolved_yaml
@@ -151,11 +152,13 @@ def by_coalition(scenario: Scenario, trial: Trial, folder: Path) -> Course:
     """Run it with models and ledgers; hospitals judge as the trial's table says."""
     course = Course()
 
-    def judged(slot: int, draft: Any, mine: Any, *others: Any) -> tuple[int, Validated]:
+    def judged(slot: Slot, draft: Any, *others: Any) -> tuple[int, Validated]:
         if not isinstance(draft.candidate, ModelCandidate):
-            return judge(slot, draft, mine, *others)
-        accept = accepts(trial, slot, mine.learner._instance)
-        answer = Validated(slot, candidate_digest(draft.candidate), accept, reason_of(accept), ())
+            return judge(slot, draft, *others)
+        accept = accepts(trial, slot.number, slot.config.instance)
+        answer = Validated(
+            slot.number, candidate_digest(draft.candidate), accept, reason_of(accept), ()
+        )
         return trial.waits.validate_us, answer
 
     directory = RunDirectory(folder)

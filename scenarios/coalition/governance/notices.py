@@ -5,7 +5,7 @@ vote in the place of a model. The hospital asks again in each slot until the coa
 whichever way.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -14,6 +14,7 @@ from tclearn.consensus.statements import REASON_SOUND
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PublicKey
 from tclearn.ledger.format.block import Block, Core
 from tclearn.ledger.format.body import Body
 from tclearn.ledger.format.genesis import Member
@@ -29,13 +30,14 @@ from tclearn.ledger.format.notice import (
 )
 from tclearn.ledger.state import ChainState
 
-from ...runtime.payload import Cost, Effects, Post
+from ...runtime.payload import Effects, Post
 from ...scenario import notices as planned
 from ...scenario.quorum_sets import quorum_sets_of
+from ...scenario.scenario import Scenario
+from ..founding import Coalition
 from ..state.incarnation import Incarnation
-from ..state.proposing import AHEAD, Motion
-from ..state.shared import Shared
-from ..wire.messages import NoticeMessage
+from ..wire.handlers import handles
+from ..wire.messages import AHEAD, Motion, NoticeMessage
 from ..wire.sealing import refusal_of_change
 from .reviewing import reviewed
 from .rollback_check import RollbackCheck
@@ -69,22 +71,15 @@ def about(notice: Notice) -> About | None:
 class NoticePool:
     """What one hospital asks for, and what others ask of it."""
 
-    def __init__(self, node: NodeId, shared: Shared, mine: Incarnation) -> None:
-        """Ask for nothing yet; what stands on the ledger is settled.
-
-        Args:
-            node: Whose it is.
-            shared: What the hospitals of the run ask for, who votes against it, and which keys
-                they were told; and what checks signatures.
-            mine: Its ledger, its keys and its data.
-        """
-        rules = shared.rules
+    def __init__(self, mine: Incarnation) -> None:
+        """Start with the scenario's requests that the ledger has not settled."""
+        node, shared = mine.node, mine.shared
         self._node = node
         self._mine = mine
         self._past = RollbackCheck(mine)
         self._verifier = shared.verifier
-        self._told_keys = rules.told_keys
-        ordered = sorted(rules.notices, key=lambda each: each.from_round)
+        self._told_keys = _told_keys(shared.scenario, shared.coalition)
+        ordered = sorted(shared.scenario.notices, key=lambda each: each.from_round)
         self._own = [each for each in ordered if each.hospital == node]
         losses = (each.from_round for each in self._own if isinstance(each, planned.Replace))
         self._lost_from = next(losses, None)
@@ -118,8 +113,9 @@ class NoticePool:
         told = self._told_keys.get(body.node, ())
         return body.member is None or body.member.voting_key not in told
 
-    def ask(self, state: ChainState, peers: tuple[str, ...], signing: Cost) -> Effects:
+    def ask(self) -> Effects:
         """Ask for what is due, in the slot after the one that opens."""
+        mine, state = self._mine, self._mine.replica.state
         due = [each for each in self._own if each.from_round <= state.round_count + 1]
         # Whoever has no key that the others know is heard of nothing else.
         for each in sorted(due, key=lambda each: not isinstance(each, planned.Replace)):
@@ -130,8 +126,8 @@ class NoticePool:
             # Where updates are hidden, every other slot has no place for it.
             messages = self._signed(notice, range(first, first + 1 + state.genesis.masks))
             for message in messages:
-                self.keep(message, state)
-            return tuple(Post(peers, message, signing) for message in messages)
+                self.keep(mine.config.instance, message)
+            return tuple(Post(mine.config.peers, message, mine.signing) for message in messages)
         return ()
 
     def _signed(self, notice: Notice, turns: Iterable[int]) -> Sequence[NoticeMessage]:
@@ -139,26 +135,29 @@ class NoticePool:
         seals = ((turn, self._mine.signer.sign_notice(turn, notice)) for turn in turns)
         return [NoticeMessage(turn, notice, seal) for turn, seal in seals if seal is not None]
 
-    def keep(self, message: NoticeMessage, state: ChainState) -> None:
+    @handles(NoticeMessage)
+    def keep(self, _: str, message: NoticeMessage) -> Effects:
         """Keep what somebody asks for until its slot: of each author one notice of each kind.
 
         The key that counts is the one that its author has in that slot. The blocks until then may
         change it, so nothing is refused for its signature here; but what is not signed with the key
         that is known by now gives way to whatever comes later, so that no forgery keeps a place.
         """
+        state = self._mine.replica.state
         self._asked = {slot: kept for slot, kept in self._asked.items() if slot > state.height}
         said, author = about(message.notice), message.seal.node
         known = state.members.nodes.keys() | self._told_keys.keys()
         # Reviews are asked for one member after the other, by who may be a block ahead.
         near = 0 < message.turn - state.height <= AHEAD + len(known)
         if said is None or not near or not {author, said[1]} <= known:
-            return
+            return ()
         if self._is_unheard(message.notice):
-            return
+            return ()
         kept = self._asked.setdefault(message.turn, {})
         held = kept.get((author, said))
         if held is None or not self._is_signed(held, state):
             kept[author, said] = message
+        return ()
 
     def next_motion(self, state: ChainState) -> Motion | None:
         """What somebody has asked for in the slot that opens; reviews of data come last."""
@@ -254,3 +253,14 @@ def _members_after(asked: planned.Changing, state: ChainState) -> Iterator[NodeI
     yield from (each for each in state.members.nodes if each != asked.hospital)
     if not isinstance(asked, planned.Leave):
         yield asked.hospital
+
+
+def _told_keys(scenario: Scenario, coalition: Coalition) -> Mapping[NodeId, tuple[PublicKey, ...]]:
+    """What a hospital tells the members itself: who joins all its keys, who loses one the next."""
+    told: dict[NodeId, tuple[PublicKey, ...]] = {}
+    for each in scenario.notices:
+        if isinstance(each, planned.Join | planned.Replace):
+            first = (coalition.keys[each.hospital],) if isinstance(each, planned.Join) else ()
+            keys = (*first, *coalition.later_keys.get(each.hospital, ()))
+            told[each.hospital] = tuple(key.public_key for key in keys)
+    return told

@@ -16,21 +16,23 @@ from tclearn.ledger.state import ChainState
 from ...runtime.payload import Effects, Post
 from ...scenario.faults import hospital_of
 from ..state.incarnation import Incarnation
-from ..state.proposing import AHEAD, Motion
-from ..wire.messages import NoticeMessage, ReviewRequest
+from ..wire.handlers import Handler, handles
+from ..wire.messages import AHEAD, Motion, NoticeMessage, ReviewRequest
 
 
 class Reviewing:
     """What one hospital does for the review of data."""
 
-    def __init__(self, node: NodeId, peers: tuple[str, ...], mine: Incarnation) -> None:
-        self._node = node
-        self._peers = peers
+    def __init__(self, mine: Incarnation, keep: Handler) -> None:
+        """Take `keep`, the handler of notices, for this hospital's own reviews."""
+        self._node = mine.node
         self._mine = mine
+        self._keep = keep
         self._turn = 0
 
-    def ask(self, state: ChainState) -> Effects:
+    def ask(self) -> Effects:
         """Show what this hospital learns from, if a block of it is due."""
+        state = self._mine.replica.state
         reviews, nodes = state.reviews, state.members.nodes
         ends = state.round_count >= state.genesis.round_count
         if reviews is None or self._node not in nodes or ends or self._turn > state.height:
@@ -40,23 +42,26 @@ class Reviewing:
             return ()
         self._turn = state.height + AHEAD + due.index(self._node)  # one block in a slot
         drawn = reviews.reviewers_of(self._node, nodes)
-        asked = tuple(each for each in self._peers if hospital_of(each) in drawn)
+        asked = self._mine.config.instances_of(*drawn)
         shown = ReviewRequest(self._turn, self._node, *self._mine.learner.block(state.height + 1))
         return (Post(asked, shown),)
 
-    def review(
-        self, sender: str, message: ReviewRequest, state: ChainState
-    ) -> NoticeMessage | None:
-        """Measure what another hospital shows of its own data, and sign a score: once in a slot."""
-        reviews, nodes, owner = state.reviews, state.members.nodes, message.owner
-        if reviews is None or hospital_of(sender) != owner:
-            return None
-        if self._node not in reviews.reviewers_of(owner, nodes):
-            return None
-        score = self._mine.learner.quality(message.images, owner, message.turn)
-        notice = QualityNotice(owner, message.data, ((self._node, score),))
-        seal = self._mine.signer.sign_notice(message.turn, notice)
-        return None if seal is None else NoticeMessage(message.turn, notice, seal)
+    @handles(ReviewRequest)
+    def _review(self, sender: str, request: ReviewRequest) -> Effects:
+        """Score the images of another hospital, and broadcast the signed score: once per slot."""
+        mine, state, owner = self._mine, self._mine.replica.state, request.owner
+        if state.reviews is None or hospital_of(sender) != owner:
+            return ()
+        if self._node not in state.reviews.reviewers_of(owner, state.members.nodes):
+            return ()
+        score = mine.learner.quality(request.images, owner, request.turn)
+        notice = QualityNotice(owner, request.data, ((self._node, score),))
+        seal = mine.signer.sign_notice(request.turn, notice)
+        if seal is None:
+            return ()
+        review = NoticeMessage(request.turn, notice, seal)
+        self._keep(mine.config.instance, review)
+        return (Post(mine.config.peers, review, mine.signing),)
 
 
 def reviewed(said: Sequence[NoticeMessage], state: ChainState) -> Motion | None:

@@ -16,14 +16,12 @@ from tclearn.ledger.hiding.collecting import holds_packets
 from tclearn.ledger.standing import refusal_of
 from tclearn.ledger.state import ChainState
 
-from ..costs import CostProfile
 from ..governance.notices import NoticePool, about
 from ..learning.candidates import claim_of
 from ..state.evidence_pool import EvidencePool
-from ..state.incarnation import Incarnation
+from ..state.slot import Slot
 from ..sums.epochs import holds
-from ..wire.effort import EXHIBIT_SIGNATURES
-from ..wire.messages import Draft
+from ..wire.messages import EXHIBIT_SIGNATURES, Draft
 
 COMBINED_REASON = "not-combined"
 """Reason of a verdict on a model that is not what the updates of its round make."""
@@ -41,49 +39,44 @@ SUM_REASON = "sum"
 """Reason of a verdict on a model that is not its base and the mean of what was proven."""
 
 
-def judge(
-    slot: int,
-    draft: Draft,
-    mine: Incarnation,
-    evidence: EvidencePool,
-    notices: NoticePool,
-    costs: CostProfile,
-) -> tuple[int, Validated]:
-    """Judge a draft.
-
-    Returns:
-        The simulated microseconds that it takes, and the judgement.
-    """
+def judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Validated]:
+    """Validate a draft; return the simulated microseconds that it takes, and the verdict."""
     candidate, name = draft.candidate, candidate_digest(draft.candidate)
-    state = mine.replica.state
-    if isinstance(candidate, ModelCandidate):
-        count = len(candidate.updates)
-        if not mine.learner.is_sum(mine.replica.model, draft.file, draft.total, count):
-            return 1, Validated(slot, name, accept=False, reason=SUM_REASON, scores=())
-        refused = _refused(candidate, draft, mine)
-        if refused is None:
-            return 1, Validated(slot, name, accept=False, reason=COMBINED_REASON, scores=())
-        found = mine.learner.validate(draft.file, claim_of(candidate))
-        scores = tuple(sorted({**found.scores, **refused}.items()))
-        answer = Validated(slot, name, found.accept, found.reason.value, scores)
-        return costs.validate_us(mine.learner.validate_count), answer
-    if isinstance(candidate, CollectionCandidate):
-        keys = mine.masks
-        sound = keys is None or holds_packets(candidate, draft.pledges, keys, slot)
-        reason = REASON_SOUND if sound else PACKETS_REASON
-        return 1, Validated(slot, name, accept=sound, reason=reason, scores=())
-    if isinstance(candidate, EpochCandidate):
-        sound = holds(mine, candidate)
-        reason = REASON_SOUND if sound else KEYS_REASON
-        return 1, Validated(slot, name, accept=sound, reason=reason, scores=())
-    if isinstance(candidate, EndCandidate):
-        if _is_pending(evidence, state):
-            return 1, Validated(slot, name, accept=False, reason=PENDING_REASON, scores=())
-        return 1, judge_end(slot, name, candidate, state)
-    if about(candidate) is not None:
-        return costs.verify_us + 1, notices.judge(slot, name, draft.core, state)
-    signature_count = EXHIBIT_SIGNATURES if isinstance(candidate, EvidenceNotice) else 0
-    return costs.verify_us * signature_count + 1, evidence.judge(slot, name, draft, state)
+    number, state, mine = slot.number, slot.state, slot.mine
+    match candidate:
+        case ModelCandidate():
+            return _judge_model(slot, name, candidate, draft)
+        case CollectionCandidate():
+            keys = mine.masks
+            sound = keys is None or holds_packets(candidate, draft.pledges, keys, number)
+            return 1, Validated(number, name, sound, REASON_SOUND if sound else PACKETS_REASON, ())
+        case EpochCandidate():
+            sound = holds(mine, candidate)
+            return 1, Validated(number, name, sound, REASON_SOUND if sound else KEYS_REASON, ())
+        case EndCandidate() if _is_pending(mine.evidence, state):
+            return 1, Validated(number, name, accept=False, reason=PENDING_REASON, scores=())
+        case EndCandidate():
+            return 1, judge_end(number, name, candidate, state)
+        case notice if about(notice) is not None:
+            return slot.costs.verify_us + 1, notices.judge(number, name, draft.core, state)
+        case notice:
+            count = EXHIBIT_SIGNATURES if isinstance(notice, EvidenceNotice) else 0
+            return slot.costs.verify_us * count + 1, mine.evidence.judge(number, name, draft, state)
+
+
+def _judge_model(
+    slot: Slot, name: Digest, candidate: ModelCandidate, draft: Draft
+) -> tuple[int, Validated]:
+    """Check that a model is the aggregate of its updates, then validate it on G and L."""
+    if not slot.learner.is_sum(slot.model, draft.file, draft.total, len(candidate.updates)):
+        return 1, Validated(slot.number, name, accept=False, reason=SUM_REASON, scores=())
+    refused = _refused(slot, candidate, draft)
+    if refused is None:
+        return 1, Validated(slot.number, name, accept=False, reason=COMBINED_REASON, scores=())
+    result = slot.learner.validate(draft.file, claim_of(candidate))
+    scores = tuple(sorted({**result.scores, **refused}.items()))
+    answer = Validated(slot.number, name, result.accept, result.reason.value, scores)
+    return slot.costs.validate_us(slot.learner.validate_count), answer
 
 
 def _is_pending(evidence: EvidencePool, state: ChainState) -> bool:
@@ -94,16 +87,14 @@ def _is_pending(evidence: EvidencePool, state: ChainState) -> bool:
     return not state.members.nodes.keys() - state.excluded <= set(motion[0].culprits)
 
 
-def _refused(
-    candidate: ModelCandidate, draft: Draft, mine: Incarnation
-) -> Mapping[str, int] | None:
+def _refused(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Mapping[str, int] | None:
     """Combine the updates of a round again, and name whose are refused.
 
     Returns:
         A score for each author whose update this hospital refuses, too; None where the candidate
         is not what the updates make.
     """
-    learner = mine.learner
+    learner = slot.learner
     if not learner.combines:
         return {}
     updates = [
@@ -116,7 +107,7 @@ def _refused(
     ]
     if not updates:
         return None
-    made, fates = learner.admitted(mine.replica.model, updates)
+    made, fates = learner.admitted(slot.model, updates)
     entries = [each.entry for each in draft.handed_in]
     admitted = [
         entry for entry, fate in zip(entries, fates, strict=True) if fate is UpdateStatus.ADMITTED

@@ -1,26 +1,21 @@
-"""One hospital of a coalition: what its host agrees about are models, on a ledger.
+"""One hospital of a coalition: the payload of a host that agrees on models.
 
-It verifies what comes in before the node sees it, signs what the node says before it goes out,
-answers the node's questions with the learner, and appends what the node decides. It decides no vote
-itself.
+It verifies what arrives before the node sees it, signs what the node says, validates candidates for
+the node, and appends what the node decides. It decides no vote itself.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
+from collections.abc import Mapping, Sequence
 
 from tclearn.consensus.messages import Accuse, Validated
 from tclearn.consensus.proofs.forensics import contradiction
-from tclearn.consensus.statements import Statement
+from tclearn.consensus.statements import Proposal, Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
-from tclearn.ledger.authority import authority
-from tclearn.ledger.errors import BlobError, Violation
+from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Block
-from tclearn.ledger.hiding.key_exchange import KeyMessage
-from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage
-from tclearn.ledger.state import ChainState
+from tclearn.ledger.wire import WireMessage
 
 from ...errors import SimulationError
 from ...runtime.broadcaster import Supporting
@@ -31,7 +26,6 @@ from ...runtime.payload import (
     Effect,
     Effects,
     Finished,
-    Message,
     Opening,
     Post,
     Refused,
@@ -42,366 +36,288 @@ from ...runtime.trace import Word, short
 from ...scenario.faults import hospital_of
 from ..governance.notices import NoticePool
 from ..governance.reviewing import Reviewing
-from ..state.evidence_pool import EvidencePool
 from ..state.incarnation import Incarnation
-from ..state.proposing import end_of, proposed
 from ..state.replica import Replica
 from ..state.shared import Shared
-from ..state.slot import OpenSlot
-from ..wire.effort import effort_of
-from ..wire.messages import (
-    CosignatureMessage,
-    DraftRequest,
-    HeadMessage,
-    MissedAnswer,
-    NoticeMessage,
-    ReviewRequest,
-    StatementMessage,
-    UpdateMessage,
-    describe,
-)
-from ..wire.sum_messages import PartialMessage, SumRequest
-from .catching_up import READ, Reader, adopted, answer_to_outsider, missed_by
+from ..state.slot import Slot
+from ..sums.epochs import EpochExchange, candidates_for_keys
+from ..sums.unmasking import Unmasking
+from ..wire.handlers import handlers_of
+from ..wire.messages import MissedAnswer, StatementMessage
+from ..wire.sealing import end_of
+from .catching_up import READ, CatchUp
 from .checkpoints import HEADS, CosigningExchange
 from .contributing import Contributing
 from .judgement import judge
-from .reception import received_update
 from .statements import StatementExchange
-from .two_faces import TwoFaces
+
+
+class _OpenSlot:
+    """A slot with the parts that work in it."""
+
+    def __init__(self, slot: Slot) -> None:
+        self.slot = slot
+        self.statements = StatementExchange(slot)
+        self.contributing = Contributing(slot)
+        self.handlers = handlers_of(
+            self.statements, self.contributing, self.contributing.aggregation
+        )
+        self._exchange: EpochExchange | Unmasking | None = None
+
+    def learn(self) -> Effects:
+        """Take the next step of learning: make keys, recover a masked sum, or train."""
+        slot, state = self.slot, self.slot.state
+        if state.needs_keys:
+            if slot.node not in candidates_for_keys(state):
+                return ()
+            self._exchange = EpochExchange(slot)
+        elif state.collection is not None:
+            self._exchange = Unmasking(slot)
+        else:
+            return self.contributing.begin()
+        self.handlers |= handlers_of(self._exchange)
+        return self._exchange.begin()
+
+    def due(self, key: str) -> Effects:
+        """Pass an expired timer to the parts; each knows its own keys."""
+        exchanged = () if self._exchange is None else self._exchange.due(key)
+        return (*exchanged, *self.contributing.due(key))
 
 
 class Hospital:
-    """What one instance agrees about with the others. Satisfies `runtime.payload.Payload`."""
+    """One instance across its crashes. Satisfies `runtime.payload.Payload`."""
 
     verifies = True
     outsiders: frozenset[str] = frozenset()
-    """Where models are for members alone, all instances of others."""
+    """The instances of non-members, if models are for members only."""
 
-    def __init__(
-        self, config: InstanceConfig, shared: Shared, open_incarnation: Callable[[], Incarnation]
-    ) -> None:
-        """Open no file yet.
-
-        Args:
-            config: Who it is.
-            shared: What all hospitals share.
-            open_incarnation: Opens its files.
-        """
-        self.node = NodeId(hospital_of(config.instance))
-        """The node whose key it has."""
-        self._instance = config.instance
+    def __init__(self, config: InstanceConfig, shared: Shared) -> None:
+        """Open the files of the instance."""
         self._config = config
         self._shared = shared
-        self._open_incarnation = open_incarnation
-        self._contributing = Contributing(config, shared)
-        self._statements = StatementExchange(config, shared, self._accuse_of_update)
-        self._signature_count = 0
-        self._mine = mine = open_incarnation()
-        self._fresh = True
-        self._reader = Reader(self.node, config.peers)
-        self._renew(mine)
-        self._open: OpenSlot | None = None
+        self._current: _OpenSlot | None = None
+        self._earlier_signature_count = 0
+        self._incarnate()
+        self.node = self._mine.node
+        self.signing = self._mine.signing
 
     @property
     def replica(self) -> Replica:
-        """Its ledger; of a hospital that is down, as it was."""
+        """Its ledger; after a crash, as it was then."""
         return self._mine.replica
 
     @property
     def signature_count(self) -> int:
-        """Signatures it made."""
-        before, cosigner = self._signature_count, self._mine.cosigner
-        return before + self._contributing.signature_count + cosigner.signature_count
-
-    def close(self) -> None:
-        """Release the files."""
-        self._mine.close()
+        """Statements, updates and checkpoints signed, in all incarnations."""
+        mine = self._mine
+        return self._earlier_signature_count + mine.signature_count + mine.cosigner.signature_count
 
     # Incarnations
 
     def start(self) -> None:
-        """Open the files; all that this hospital knows is what they hold."""
-        if not self._fresh:
-            self._mine = self._open_incarnation()
-            self._renew(self._mine)
-            cut = self.replica.cut_bytes
-            if cut:
-                reason = f"{cut} bytes that a crash left of a write to its own ledger: cut off"
-                self._note("refuse", **{"from": self.node, "reason": reason})
-        self._fresh = False
+        """After a crash, open the files again."""
+        if self._running:
+            return
+        self._earlier_signature_count = self.signature_count
+        self._incarnate()
+        if cut := self.replica.cut_bytes:
+            reason = f"{cut} bytes that a crash left of a write to its own ledger: cut off"
+            self._mine.note("refuse", **{"from": self.node, "reason": reason})
 
     def stop(self) -> None:
-        """Forget everything but the files."""
-        self._contributing.forget()
-        self._reader.stop()
-        self._fresh = False
-        self._open = None
-        self._signature_count += self._mine.cosigner.signature_count
+        """Close the files, and forget everything else."""
+        self._running = False
+        self._current = None
         self._mine.close()
 
-    def _renew(self, mine: Incarnation) -> None:
-        tell = partial(self._shared.observer.accused, self._instance)
-        self._evidence = EvidencePool(self.node, self._shared.rules.genesis, tell)
-        self._faces = TwoFaces(self._evidence.convict)
-        self._exchange = CosigningExchange(self._config.peers, mine.cosigner, self.signing)
-        self._notices = NoticePool(self.node, self._shared, mine)
-        self._reviewing = Reviewing(self.node, self._config.peers, mine)
+    def _incarnate(self) -> None:
+        self._mine = mine = Incarnation(self._config, self._shared)
+        self._cosigning = CosigningExchange(mine)
+        self._notices = NoticePool(mine)
+        self._reviewing = Reviewing(mine, self._notices.keep)
+        self._catch_up = CatchUp(mine, self._append)
+        self._handlers = handlers_of(
+            self._cosigning, self._notices, self._reviewing, self._catch_up
+        )
         self._members = mine.replica.state.members
-        self._decided = True
+        self._votes = self._running = True
 
     # Slots
 
     def open(self) -> Opening | Finished:
-        """Open the slot after the last block; what this node signed there before stands."""
-        state = self.replica.state
-        if self._stands(state):
-            self._open = None
-            return Finished(state.height + 1)
+        """Open the slot after the last block."""
+        mine, state, shared = self._mine, self.replica.state, self._shared
+        number, peers = state.height + 1, self._config.peers
+        self._current = None
+        if self._is_finished:
+            return Finished(number)
         others, self._members = self._members is not state.members, state.members
-        if self._shared.rules.keeps_models:
+        if shared.scenario.seals_files:
             nodes = state.members.nodes
-            self.outsiders = frozenset(p for p in self._config.peers if hospital_of(p) not in nodes)
-        self._mine.signer.follow(state.members, lost=self._notices.has_lost_key(state))
-        joins, self._decided = not self._decided, self._decides(state)
-        asked = self._notices.ask(state, self._config.peers, self.signing)
-        asking = (*asked, *self._reviewing.ask(state))
-        if not self._decided:
-            self._open = None
-            return Finished(state.height + 1, effects=(*asking, *self._reader.wait()))
-        said = self._mine.signer.said(state.height + 1)
-        self._open = opened = OpenSlot.after(state, self._shared.rules.proposal_timeout_us, said)
-        kept = self._mine.proposals(opened.slot)
-        effects = () if opened.has_proposed(self.node) else self._take_part(opened)
-        # Lots by the model in force: core hashes also depend on what program runs the simulation.
-        chance = state.model.tensors
+            self.outsiders = frozenset(each for each in peers if hospital_of(each) not in nodes)
+        mine.signer.follow(state.members, lost=self._notices.has_lost_key(state))
+        joins, self._votes = not self._votes, mine.decides
+        requests = [*self._notices.ask(), *self._reviewing.ask()]
+        if not self._votes:
+            return Finished(number, effects=(*requests, *self._catch_up.poll_later()))
+        if joins:  # it has missed the statements of this slot
+            requests.append(Post(peers, SyncRequest(self.node, number, everything=True)))
+        self._current = _OpenSlot(Slot(mine))
+        last = state.round_count == shared.scenario.rounds or number == shared.segment.until
         return Opening(
-            slot=opened.slot,
+            slot=number,
             leader=state.leader,
-            absent=opened.absent,
-            previous=chance,
+            absent=self._current.slot.absent,
+            previous=state.model.tensors,  # core hashes also depend on the program's version
             excluded=state.excluded,
-            effects=(*kept, *effects, *asking, *(self._reader.join(opened.slot) if joins else ())),
+            effects=(*mine.proposals(number), *self._take_part(), *requests),
             others=others,
-            repeats=self._shared.plan.repeats(last=self._is_last(opened.slot)),
+            repeats=shared.plan.repeats(last=last),
         )
 
-    def _decides(self, state: ChainState) -> bool:
-        """Whether it is a member, and holds the key that the others know."""
-        return state.members.nodes.get(self.node) == self._mine.signer.key
+    @property
+    def _is_finished(self) -> bool:
+        """Whether the ledger has ended, or has reached a barrier."""
+        return self.replica.state.ended or self.replica.state.height == self._shared.segment.until
 
-    def _is_last(self, slot: int) -> bool:
-        """Whether nobody goes on after a slot for now."""
-        learned = self.replica.state.round_count == self._shared.rules.round_count
-        return learned or slot == self._shared.segment.until
+    @property
+    def _open(self) -> _OpenSlot:
+        if self._current is None:
+            raise SimulationError(f"expected an open slot at {self._config.instance}")
+        return self._current
 
-    def _stands(self, state: ChainState) -> bool:
-        """Whether the ledger has ended, or all stop here to begin again."""
-        return state.ended or state.height == self._shared.segment.until
-
-    def _take_part(self, open_slot: OpenSlot) -> Effects:
-        """Propose what is to be proposed, or contribute to it."""
-        state = self.replica.state
-        leads = open_slot.leader == self.node
-        motion = None
-        if leads and not state.collection:
-            asked = self._notices.next_motion(state)
-            motion = self._evidence.next_motion(state) or asked
-        if motion is None and state.round_count < self._shared.rules.round_count:
-            return self._contributing.begin(open_slot, self._mine, self._evidence)
-        if not leads:
+    def _take_part(self) -> Effects:
+        """Propose a pending motion as the leader; otherwise learn, or end the ledger."""
+        slot, state = self._open.slot, self.replica.state
+        if slot.has_proposed(self.node):
             return ()
-        motion = motion or (end_of(state), b"", ())
-        return (proposed(open_slot, state, self._shared.now(), self.node, *motion),)
+        if slot.leads and not state.collection:
+            motion = self._mine.evidence.next_motion(state) or self._notices.next_motion(state)
+            if motion is not None:
+                return slot.propose(*motion)
+        if state.round_count < slot.scenario.rounds:
+            return self._open.learn()
+        return slot.propose(end_of(state)) if slot.leads else ()
 
     def due(self, key: str, slot: int | None) -> Effects:
-        """Go on with what took time."""
+        """Continue after a computation or a wait."""
         if key == HEADS:
-            return self._exchange.ask()
+            return self._cosigning.ask()
         if key == READ:
-            state = self.replica.state
-            decides = self._decides(state)
-            return () if self._stands(state) else self._reader.read(state, decides=decides)
-        if slot is None or self._open is None:
-            return ()
-        return self._contributing.due(key, slot, self._open, self._mine)
+            return () if self._is_finished else self._catch_up.poll()
+        return () if self._current is None else self._current.due(key)
 
     # Statements
 
-    @property
-    def signing(self) -> Cost:
-        """What a signature takes."""
-        return {Work.SIGN: self._shared.rules.costs.sign_us}
-
     def record(self, statement: Statement) -> None:
-        """Sign a statement; it is on the disk before anybody hears it."""
-        signed = self._mine.signer.sign(statement)
-        self._signature_count += 1
-        self._slot.keep(signed)
-        self._mine.keep_proposal(signed, self._slot.draft_of(statement))
-        self._shared.observer.said(self._instance, statement)
+        """Sign a statement, and write it to disk before it is sent."""
+        mine, slot = self._mine, self._open.slot
+        signed = mine.signer.sign(statement)
+        mine.signature_count += 1
+        slot.keep(signed)
+        mine.keep_proposal(signed, slot.draft_of(statement))
+        slot.observer.said(self._config.instance, statement)
 
     def said(self) -> Sequence[Statement]:
-        """What this node signed in the open slot, of each kind the newest."""
-        return self._slot.newest_of(self.node)
+        """The newest statement of each kind that this node signed in the open slot."""
+        return self._open.slot.newest_of(self.node)
 
     def wrap(
         self, statement: Statement, supporting: Supporting, *, again: bool
     ) -> StatementMessage | None:
-        """The message that carries a recorded statement."""
-        return self._statements.wrap(self._slot, statement, supporting, again=again)
+        """The message for a recorded statement; None for a proposal whose draft a crash lost."""
+        slot, statements = self._open.slot, self._open.statements
+        if isinstance(statement, Proposal) and slot.draft_of(statement) is None:
+            return None
+        return statements.message(slot.signed[self.node, statement], supporting, again=again)
 
     def lie(self, statement: Statement, supporting: Supporting, *, again: bool) -> StatementMessage:
-        """The message that carries a lie, signed as a liar does: nothing of it is kept."""
+        """The message for a Byzantine statement, which is signed and not recorded."""
         signed = self._mine.signer.forswear(statement)
-        return self._statements.message(self._slot, signed, supporting, again=again)
+        return self._open.statements.message(signed, supporting, again=again)
 
     def values(self) -> Sequence[Digest]:
-        """What the open slot may be decided for, as far as it is known."""
-        return self._slot.values
-
-    @property
-    def _slot(self) -> OpenSlot:
-        if self._open is None:
-            raise SimulationError(f"expected an open slot at {self._instance}")
-        return self._open
+        """The known values that the open slot can decide."""
+        return self._open.slot.values
 
     # Messages
 
-    def describe(self, message: Message) -> Mapping[str, Word] | None:
-        """What a trace says of a message that arrives."""
-        return describe(message) if isinstance(message, StatementMessage | UpdateMessage) else None
+    def describe(self, message: WireMessage) -> Mapping[str, Word] | None:
+        """What the trace says of a message that arrives."""
+        label = message.label
+        return None if label is None else {"kind": label[0], "by": label[1], "slot": message.slot}
 
-    def effort(self, message: Message) -> Cost:
-        """What it takes to verify a message."""
-        return effort_of(message, self.replica.state, self._shared.rules.costs)
+    def effort(self, message: WireMessage) -> Cost:
+        """The simulated time that it takes to verify a message."""
+        state, costs = self._mine.replica.state, self._shared.coalition.costs
+        signatures, proofs = message.checks(state.height)
+        effort = {Work.VERIFY: signatures * costs.verify_us}
+        if proofs and state.genesis.norm is not None:
+            effort[Work.CHECK] = proofs * costs.check_us(state.genesis.norm.length)
+        return effort
 
-    def handle(self, sender: str, message: Message) -> Effects:
-        """Take in what arrived; what is not sound is refused."""
-        if self._open is None and message.slot is not None:
-            return ()  # the ledger has ended: a liar speaks of a slot after it
+    def handle(self, sender: str, message: WireMessage) -> Effects:
+        """Pass a message to its handler, and refuse it if it is invalid."""
+        handler = self._handlers.get(type(message))
+        if handler is None and self._current is not None:
+            handler = self._current.handlers.get(type(message))
+        if handler is None:
+            return ()  # this hospital takes no part in that exchange now
         effects: list[Effect] = []
         try:
-            effects.extend(self._handled(sender, message))
+            effects.extend(handler(sender, message))  # keeps the effects before a refusal
         except (SignatureError, Violation, FlError) as error:
-            author = NodeId(hospital_of(sender or self._instance))
-            if isinstance(message, StatementMessage | UpdateMessage):
-                author = message.author
+            author = message.label[1] if message.label else NodeId(hospital_of(sender))
             effects.append(Refused(author, str(error)))
         return effects
 
-    def _handled(self, sender: str, message: Message) -> Iterator[Effect]:
-        match message:
-            case StatementMessage():
-                yield from self._statements.receive(self._slot, message, self._mine, self._faces)
-                self._evidence.compare_updates(message, self.replica.state.head)
-            case UpdateMessage():
-                checks = (self._mine.learner, self._shared.verifier, self._accuse_of_update)
-                contribution = received_update(message, self.replica.state, *checks)
-                self._evidence.compare_updates(message, self.replica.state.head)
-                yield from self._contributing.take(contribution, self._slot, self._mine)
-            case KeyMessage():
-                yield from self._contributing.make_keys(message)
-            case SeedMessage() | AnswerMessage():
-                yield from self._contributing.open_sum(message)
-            case HeadMessage() | CosignatureMessage():
-                if self.node in self.replica.state.logs:
-                    yield from self._exchange.handle(message, self._shared.now())
-            case NoticeMessage():
-                self._notices.keep(message, self.replica.state)
-            case ReviewRequest():
-                review = self._reviewing.review(sender, message, self.replica.state)
-                if review is not None:
-                    self._notices.keep(review, self.replica.state)
-                    yield Post(self._config.peers, review, self.signing)
-            case MissedAnswer():
-                yield from self._adopt(message)
-            case SumRequest() | PartialMessage():
-                yield from self._contributing.sums.handle(message, self._slot, self._mine)
-            case DraftRequest():
-                yield from self._statements.show_draft(self._slot, sender, message)
-            case _:
-                raise SimulationError(f"expected a message of a coalition, found {message}")
+    def serve(self, request: SyncRequest) -> tuple[Cost, MissedAnswer | None]:
+        """Answer a peer that is behind."""
+        said = () if self._current is None else self._current.statements.said()
+        return NO_COST, self._catch_up.answer(request, said)
 
-    # Judging
+    # Validation
 
     def validate(self, candidate: Digest) -> tuple[Cost, Validated] | None:
-        """This hospital's own judgement of a candidate."""
-        draft = self._slot.candidates.get(candidate)
+        """This hospital's verdict on a candidate; None if it does not have the draft."""
+        draft = self._open.slot.candidates.get(candidate)
         if draft is None:
             return None
-        costs = self._shared.rules.costs
-        needed_us, answer = judge(
-            self._slot.slot, draft, self._mine, self._evidence, self._notices, costs
-        )
+        needed_us, answer = judge(self._open.slot, draft, self._notices)
         return {Work.VALIDATE: needed_us}, answer
 
     def validated(self, answer: Validated) -> Effects:
-        """Begin to train from a model that was found good."""
-        return self._contributing.train_ahead(self._slot, answer, self._mine)
+        """Start to train from an accepted candidate, if training is pipelined."""
+        return self._open.contributing.train_ahead(answer)
 
     def accuse(self, accusation: Accuse) -> None:
-        """Keep the two statements that convict a node, until they are on the chain.
+        """Keep two contradictory statements as evidence.
 
-        What only a protocol of the user's excludes convinces nobody who does not have it.
+        A contradiction only by the rule of a user's protocol is no evidence for an auditor.
         """
         if contradiction(accusation.first, accusation.second) is None:
             self._shared.observer.excluded(accusation.node)
-        else:
-            self._evidence.accuse(accusation, self._slot)
+            return
+        first = self._open.slot.signed.get((accusation.node, accusation.first))
+        second = self._open.slot.signed.get((accusation.node, accusation.second))
+        if first is not None and second is not None:
+            self._mine.evidence.convict(first, second)
 
-    def _accuse_of_update(self, message: UpdateMessage) -> None:
-        self._note("accuse", node=message.entry.author)
-        self._evidence.accuse_of_update(message, self.replica.state.head)
-
-    # Recording
+    # Blocks
 
     def decided(self, value: Digest) -> Effects | None:
-        """Record what was decided once what is held shows it to an auditor."""
-        self._slot.decided, state = value, self.replica.state
-        found = self._slot.recordable(state, authority(state, self.node))
-        return None if found is None else self._append(*found)
+        """Append the decided block; None while its draft or its certificate is incomplete."""
+        recordable = self._open.slot.recordable(value)
+        return None if recordable is None else self._append(*recordable)
 
     def _append(self, block: Block, files: Sequence[bytes]) -> Effects:
-        """Put a block on our own replica, and do what follows from it."""
-        core, replica = block.core, self.replica
-        known = authority(replica.state, self.node)
-        self._mine.append(block, files)
-        self._faces.record(block, replica.state.head, known)
-        head = short(replica.state.head)
-        self._note("append", height=core.height, type=core.type.value, core=head)
-        self._shared.observer.appended(self._instance, block, self._shared.now())
-        self._evidence.settle(block)
+        mine, core = self._mine, block.core
+        mine.append(block, files)
+        value = mine.replica.state.head
+        if self._current is not None:
+            self._current.statements.compare_block(block, value)
+        mine.note("append", height=core.height, type=core.type.value, core=short(value))
+        self._shared.observer.appended(self._config.instance, block, self._shared.now())
+        mine.evidence.settle(block)
         self._notices.settle(block)
-        due = replica.state.ended or core.height % self._shared.rules.checkpoint_every == 0
-        if due and self.node in replica.state.logs:
-            return self._exchange.publish(replica.leaves, self._shared.now())
-        return ()
-
-    # What was missed
-
-    def serve(self, request: SyncRequest) -> tuple[Cost, MissedAnswer | None]:
-        """Show the blocks that an asker missed, and what was said in the open slot."""
-        secret, replica = self._shared.rules.keeps_models, self.replica
-        try:
-            if secret and request.node not in replica.state.members.nodes:
-                return NO_COST, answer_to_outsider(request, replica, self.node)
-            blocks, said = missed_by(request, replica, self._open, self.node)
-        except BlobError as error:
-            self._note("refuse", **{"from": request.node, "reason": str(error)})
-            return NO_COST, None
-        statements = tuple(self._statements.message(self._slot, signed) for signed in said)
-        joined = request.node not in replica.state.trust_at(request.open_slot - 1).nodes
-        model = replica.model if secret and joined else b""
-        return NO_COST, MissedAnswer(self.node, replica.state.height, blocks, statements, model)
-
-    def _adopt(self, answer: MissedAnswer) -> Iterator[Effect]:
-        """Append what a peer has and our own audit passes; then hear what else it says."""
-        before, shared = self.replica.state.height, self._shared
-        if answer.model:
-            self.replica.blobs.put(answer.model)
-        yield from adopted(answer, self.replica, self.node, shared, self._append)
-        if self.replica.state.height > before:
-            self._note("catch-up", height=self.replica.state.height, by=answer.node)
-
-    def _note(self, event: str, **words: Word) -> None:
-        self._shared.hear(self._shared.now(), event, self._instance, words)
+        return self._cosigning.publish()

@@ -1,151 +1,160 @@
-"""Signed statements of the open slot: put into messages, and checked before the node hears them."""
+"""The signed statements of one slot: put into messages, and checked before the node gets them.
+
+An equivocating leader can send each half of the coalition a different proposal, so that no hospital
+holds both. Verdicts reach all, however. A hospital that receives a verdict on an unknown candidate
+sends its own copy of the leader's proposal to the author, who then has the evidence.
+"""
 
 from collections.abc import Iterator
 
 from tclearn.consensus.messages import Recall, Receive
-from tclearn.consensus.statements import Proposal, Statement
+from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, Verdict, signing_fields
 from tclearn.crypto.digest import Digest
+from tclearn.crypto.encoding import encode
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.authority import authority, sealed_statements
 from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.block import Block
 
 from ...runtime.broadcaster import Supporting
-from ...runtime.instances import InstanceConfig
-from ...runtime.payload import Effect, Post
-from ...scenario.faults import hospital_of
-from ..state.incarnation import Incarnation
-from ..state.shared import Shared
-from ..state.slot import OpenSlot
-from ..wire.messages import DraftRequest, StatementMessage, statement_message
-from .reception import Accuse, received_draft
-from .two_faces import TwoFaces
+from ...runtime.payload import Effect, Effects, Post
+from ..state.slot import Slot
+from ..wire.handlers import handles
+from ..wire.messages import DraftRequest, StatementMessage
+from .reception import received_draft
 
 _ABSENT = Digest(bytes(32))
-"""Stands for the quorum set of nobody, where only the size counts."""
+"""Replaces the quorum set of a non-member, where only its size counts."""
 
 
 class StatementExchange:
-    """How one hospital sends and receives statements."""
+    """Sends and receives one hospital's statements in one slot."""
 
-    def __init__(self, config: InstanceConfig, shared: Shared, accuse: Accuse) -> None:
-        """Connect to nothing.
-
-        Args:
-            config: Who it is.
-            shared: What all hospitals share.
-            accuse: Told of a contribution with a false proof.
-        """
-        self._node = NodeId(hospital_of(config.instance))
-        self._peers = config.peers
-        self._shared = shared
-        self._accuse = accuse
-
-    def wrap(
-        self, open_slot: OpenSlot, statement: Statement, supporting: Supporting, *, again: bool
-    ) -> StatementMessage | None:
-        """The message that carries a statement of this hospital's node."""
-        if isinstance(statement, Proposal) and open_slot.draft_of(statement) is None:
-            return None  # of an earlier incarnation; what it was about has to come back first
-        signed = open_slot.signed[self._node, statement]
-        return self.message(open_slot, signed, supporting, again=again)
+    def __init__(self, slot: Slot) -> None:
+        self._slot = slot
+        self._proposal: Signed[Statement] | None = None
+        """The first proposal that the leader signed, even if its draft was refused."""
+        self._shown: set[NodeId] = set()
+        """The hospitals to which it was forwarded."""
 
     def message(
         self,
-        open_slot: OpenSlot,
         signed: Signed[Statement],
         supporting: Supporting = (),
         *,
         again: bool = False,
+        with_draft: bool = True,
     ) -> StatementMessage:
-        """The message that carries a statement, with its draft and what supports it."""
-        known = (open_slot.signed.get(each) for each in supporting)
-        return statement_message(
-            signed,
-            open_slot.draft_of(signed.statement),
-            self._shared.rules.chain_id,
-            open_slot.members.digests.get(signed.node, _ABSENT),
-            tuple(each for each in known if each is not None),
-            again=again,
+        """The message that carries a statement, measured once for all receivers."""
+        slot, chain_id = self._slot, self._slot.state.chain_id
+        quorum_set = slot.state.members.digests.get(signed.node, _ABSENT)
+        known = tuple(slot.signed[each] for each in supporting if each in slot.signed)
+        draft = slot.draft_of(signed.statement) if with_draft else None
+        size_bytes = 0 if draft is None else draft.size_bytes
+        for each in (signed, *known):
+            _, fields = signing_fields(each.statement, chain_id, each.node, quorum_set)
+            size_bytes += len(encode(fields)) + len(each.signature)
+        return StatementMessage(signed, draft, size_bytes, known, again)
+
+    def said(self) -> tuple[StatementMessage, ...]:
+        """For a peer that is behind: this hospital's statements, and the leader's proposals."""
+        slot = self._slot
+        return tuple(
+            self.message(signed)
+            for (author, statement), signed in slot.signed.items()
+            if (author == slot.node and not isinstance(statement, Proposal))
+            or (author == slot.leader and slot.draft_of(statement) is not None)
         )
 
-    def receive(
-        self, open_slot: OpenSlot, message: StatementMessage, mine: Incarnation, faces: TwoFaces
-    ) -> Iterator[Effect]:
-        """Check a statement's signature and rebuild its values before the node hears it.
-
-        Args:
-            open_slot: The slot.
-            message: What arrived.
-            mine: What this hospital works with.
-            faces: Compares what leaders propose, also what is refused here.
-
-        Raises:
-            SignatureError: It, or what supports it, was not signed.
-            Violation: It breaks a rule.
-        """
-        for signed in message.supporting:
-            if signed.statement.slot != open_slot.slot or signed.node == self._node:
-                continue
-            said = signed.statement
-            if isinstance(said, Proposal) and open_slot.draft_of(said) is None:
-                # Without its draft nobody can check it, or record what it leads to.
-                places = self._places(message.signed.node)
-                yield Post(places, DraftRequest(said.slot, said.accepted))
-            else:
-                self._shared.verifier.check(signed, open_slot.members)
-                yield _heard(open_slot, signed)
-        signed = message.signed
-        statement = signed.statement
-        self._shared.verifier.check(signed, open_slot.members)
-        came_back = (
-            isinstance(statement, Proposal)
-            and (self._node, statement) in open_slot.signed
-            and open_slot.draft_of(statement) is None
-        )
+    @handles(StatementMessage)
+    def _receive(self, _: str, message: StatementMessage) -> Iterator[Effect]:
+        slot, signed, statement = self._slot, message.signed, message.signed.statement
+        if message.supporting:
+            yield from self._receive_supporting(message)
+        slot.verifier.check(signed, slot.state.members)
         if isinstance(statement, Proposal):
-            shared = self._shared
-            checks = (shared.rules.genesis, shared.verifier, self._accuse)
-            state = mine.replica.state
-            files = mine.replica.collection_files()
-            try:
-                draft = received_draft(message, statement, state, shared.now(), *checks, files)
-            except (SignatureError, Violation):
-                yield from self._compared(open_slot, signed, faces)
-                raise
-            if open_slot.keep_draft(draft, statement):
-                mine.keep_proposal(signed, draft)
-        if signed.node != self._node:
-            yield _heard(open_slot, signed)
-            yield from self._compared(open_slot, signed, faces)
-        elif came_back:
-            # Our own, of an earlier incarnation: what it was about came back to us.
-            yield Recall((statement,))
+            yield from self._receive_draft(message, statement)
+        if signed.node != slot.node:
+            yield self._keep(signed)
+            yield from self._compare(signed)
+        if message.draft is not None:
+            slot.mine.evidence.compare_updates(message, slot.state.head)
 
-    def _compared(
-        self, open_slot: OpenSlot, signed: Signed[Statement], faces: TwoFaces
-    ) -> Iterator[Post]:
-        """Show the leader's proposal, as it was signed, to those who have heard another one."""
-        for node, proposal in faces.hear(open_slot, signed):
-            trusted = open_slot.members.digests.get(proposal.node, _ABSENT)
-            chain_id = self._shared.rules.chain_id
-            yield Post(self._places(node), statement_message(proposal, None, chain_id, trusted))
+    def _receive_supporting(self, message: StatementMessage) -> Iterator[Effect]:
+        slot = self._slot
+        for signed in message.supporting:
+            said = signed.statement
+            if said.slot != slot.number or signed.node == slot.node:
+                continue
+            if isinstance(said, Proposal) and slot.draft_of(said) is None:
+                # Without its draft, a proposal can be neither checked nor recorded.
+                request = DraftRequest(said.slot, said.accepted)
+                yield Post(slot.config.instances_of(message.author), request)
+            else:
+                slot.verifier.check(signed, slot.state.members)
+                yield self._keep(signed)
 
-    def _places(self, node: NodeId) -> tuple[str, ...]:
-        """The instances of another hospital."""
-        return tuple(peer for peer in self._peers if hospital_of(peer) == node)
+    def _receive_draft(self, message: StatementMessage, proposal: Proposal) -> Iterator[Effect]:
+        slot = self._slot
+        lost = (slot.node, proposal) in slot.signed and slot.draft_of(proposal) is None
+        try:
+            draft = received_draft(slot, message, proposal)
+        except (SignatureError, Violation):
+            yield from self._compare(message.signed)
+            raise
+        if slot.keep_draft(draft, proposal):
+            slot.mine.keep_proposal(message.signed, draft)
+        if lost:  # our own proposal from before a crash has its draft again
+            yield Recall((proposal,))
 
-    def show_draft(
-        self, open_slot: OpenSlot, asker: str, request: DraftRequest
-    ) -> Iterator[Effect]:
-        """Send a proposal to an instance that lacks its draft, if it is here."""
-        proposal = open_slot.proposal_of(request.value)
-        if proposal is not None:
-            yield Post((asker,), self.message(open_slot, proposal))
+    @handles(DraftRequest)
+    def _show_draft(self, sender: str, request: DraftRequest) -> Effects:
+        proposal = self._slot.proposal_of(request.value)
+        return () if proposal is None else (Post((sender,), self.message(proposal)),)
 
+    def _keep(self, signed: Signed[Statement]) -> Receive:
+        if not self._slot.keep(signed):
+            raise Violation("TOO_MANY", "fewer statements in one slot", "more")
+        return Receive(signed.node, signed.statement)
 
-def _heard(open_slot: OpenSlot, signed: Signed[Statement]) -> Receive:
-    """Give the node one statement of another, which was checked."""
-    if not open_slot.keep(signed):
-        raise Violation("TOO_MANY", "fewer statements in one slot", "more")
-    return Receive(signed.node, signed.statement)
+    # Equivocating leaders
+
+    def compare_block(self, block: Block, value: Digest) -> None:
+        """Compare the proposal received here with the one in a decided block."""
+        slot, sealed, here = self._slot, block.seal.proposal, self._proposal
+        if block.core.slot != slot.number or sealed is None or here is None:
+            return
+        if sealed.signature != here.signature:
+            known = authority(slot.state, slot.node)
+            self._compare_proposal(next(sealed_statements(block, value, known)))
+
+    def _compare(self, signed: Signed[Statement]) -> Iterator[Post]:
+        if isinstance(signed.statement, Verdict):
+            yield from self._forward_proposal(signed)
+        elif isinstance(signed.statement, Proposal) and signed.node == self._slot.leader:
+            self._compare_proposal(signed)
+            for other in self._slot.signed.values():
+                yield from self._forward_proposal(other)
+
+    def _compare_proposal(self, proposal: Signed[Statement]) -> None:
+        if self._proposal is None:
+            self._proposal = proposal
+        elif self._proposal.statement != proposal.statement:
+            self._slot.mine.evidence.convict(self._proposal, proposal)
+
+    def _forward_proposal(self, signed: Signed[Statement]) -> Iterator[Post]:
+        """Send the leader's proposal to the author of a verdict on another candidate."""
+        slot, said, author = self._slot, signed.statement, signed.node
+        if (
+            self._proposal is not None
+            and author != slot.leader
+            and isinstance(said, Verdict)
+            and said.candidate != NO_CANDIDATE
+            and said.candidate not in slot.candidates
+            and author not in self._shown
+        ):
+            self._shown.add(author)
+            message = self.message(self._proposal, with_draft=False)
+            yield Post(slot.config.instances_of(author), message)

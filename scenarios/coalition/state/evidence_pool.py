@@ -8,7 +8,7 @@ few who refuse everything cannot have an honest author quarantined.
 
 from collections.abc import Callable, Iterator, Sequence
 
-from tclearn.consensus.messages import Accuse, Validated
+from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import REASON_SOUND, Proposal, Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.envelope import Signed
@@ -34,9 +34,7 @@ from tclearn.ledger.format.notice import NO_SUBJECT, Action, EvidenceNotice, Mem
 from tclearn.ledger.membership import Membership
 from tclearn.ledger.state import ChainState
 
-from ..wire.messages import Draft, StatementMessage, UpdateMessage
-from .proposing import Motion
-from .slot import OpenSlot
+from ..wire.messages import Draft, Motion, StatementMessage, UpdateMessage
 
 NOTICE_REASON = "notice"
 """Reason of a verdict on a notice that this hospital cannot confirm."""
@@ -62,17 +60,6 @@ class EvidencePool:
         self._tell = tell
         self._evidence: dict[NodeId, Evidence] = {}
         self._updates: dict[NodeId, tuple[_Said, bytes]] = {}
-
-    def accuse(self, accusation: Accuse, open_slot: OpenSlot) -> None:
-        """Make evidence of an accusation, and keep it until it is on the chain.
-
-        The first against each node is enough for the chain.
-        """
-        node = accusation.node
-        first = open_slot.signed.get((node, accusation.first))
-        second = open_slot.signed.get((node, accusation.second))
-        if first is not None and second is not None:
-            self.convict(first, second)
 
     def convict(self, first: Signed[Statement], second: Signed[Statement]) -> None:
         """Make evidence of two statements that one node signed, and keep it; never of its own."""

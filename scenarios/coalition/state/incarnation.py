@@ -1,65 +1,118 @@
-"""What a hospital works with from one start to the next crash: its files, and what it knows.
+"""A hospital from one start to the next crash: its open files, its keys and its memory.
 
-A crash takes all of it away. What is on the disk stays: the ledger, what was signed, what was
-cosigned. The next incarnation begins from there.
+A crash leaves only the disk: the ledger, and what was signed and cosigned. The next incarnation
+starts from there.
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from contextlib import ExitStack
+from functools import partial
 
 from tclearn.consensus.statements import Statement
-from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Block
-from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.hiding.kept_keys import KeptKeys
 from tclearn.ledger.hiding.keys import EpochKeys
+from tclearn.ledger.storage.guards import SignState
 from tclearn.ledger.storage.opened_sums import SumState
+from tclearn.ledger.storage.segments import EPOCH_KEYS_FILE, SIGN_STATE_FILE, SUM_STATE_FILE
 
-from ...runtime.payload import Passed
+from ...runtime.instances import InstanceConfig
+from ...runtime.payload import Cost, Passed, Work
+from ...runtime.trace import Word
+from ...scenario.faults import hospital_of
 from ..learning.learner import Learner
-from ..wire.joint_key import SumKeys
 from ..wire.messages import Draft, StatementMessage
 from ..wire.signer import Signer
 from .cosigner import Cosigner
+from .evidence_pool import EvidencePool
 from .kept_proposal import read_proposal, write_proposal
+from .memory import Memory
 from .replica import Replica
+from .shared import Shared
 
 
-@dataclass(frozen=True, slots=True)
 class Incarnation:
-    """One of them."""
+    """One running instance of a hospital."""
 
-    signer: Signer
-    """Its signatures, and what it has said."""
-    learner: Learner
-    """Its data, and the bar that the ledger set."""
-    replica: Replica
-    """Its ledger."""
-    cosigner: Cosigner
-    """Its heads, and those it has cosigned."""
-    kept_keys: KeptKeys | None = None
-    """The keys that it has with the other members; None where nobody needs any."""
-    sums: SumKeys | None = None
-    """What its updates are encrypted with; None where they are not."""
-    opened_sums: SumState | None = None
-    """Which encrypted sums it has opened, and asked others to open."""
+    def __init__(self, config: InstanceConfig, shared: Shared) -> None:
+        """Open the files of the instance, and continue from what they hold."""
+        coalition = shared.coalition
+        self.config = config
+        self.shared = shared
+        self.node = node = NodeId(hospital_of(config.instance))
+        self.signing: Cost = {Work.SIGN: coalition.costs.sign_us}
+        """The simulated time of one signature."""
+        self.signature_count = 0
+        """Statements and updates signed."""
+        self.memory = Memory()
+        self.evidence = EvidencePool(
+            node, coalition.genesis, partial(shared.observer.accused, config.instance)
+        )
+        self.kept_keys: KeptKeys | None = None
+        """The keys that it shares with other members, if the scenario needs any."""
+        self.opened_sums: SumState | None = None
+        """The encrypted sums that it has opened or asked for, if updates are encrypted."""
+        with ExitStack() as files:
+            self._open_files(files)
+            self.learner = self._restored_learner()
+            self.apply_consent()
+            self._follow_epoch()
+            self._files = files.pop_all()
+
+    def _open_files(self, files: ExitStack) -> None:
+        """Open the ledger and the guards; `runtime.barrier` explains why they are not synced."""
+        node, coalition, directory = self.node, self.shared.coalition, self.shared.directory
+        store = directory.store(self.config.instance)
+        self.replica = Replica(
+            store, directory.models, coalition.genesis, coalition.first_model.file
+        )
+        files.callback(self.replica.close)
+        chain_id = self.replica.state.chain_id
+        keys = (coalition.keys[node], *coalition.later_keys.get(node, ()))
+        signed = SignState(store.guard(SIGN_STATE_FILE), durable=False)
+        self.signer = Signer(node, keys, chain_id, signed)
+        files.callback(self.signer.close)
+        witness_key = coalition.witness_keys[node]
+        self.cosigner = Cosigner(node, witness_key, coalition.witnesses, chain_id, store)
+        files.callback(self.cosigner.close)
+        if node in coalition.sum_keys:
+            self.opened_sums = SumState(store.guard(SUM_STATE_FILE), durable=False)
+            files.callback(self.opened_sums.close)
+        if node in coalition.first_secrets:
+            first = coalition.first_secrets[node]
+            self.kept_keys = KeptKeys(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
+            files.callback(self.kept_keys.close)
+
+    def _restored_learner(self) -> Learner:
+        """A learner with the acceptance thresholds that follow from the ledger."""
+        node, replica, coalition = self.node, self.replica, self.shared.coalition
+        share = coalition.cohort.shares[self.shared.scenario.hospitals.index(node)]
+        poisonings = coalition.poisonings.get(node, ())
+        learner = Learner(
+            self.config.instance, node, share, coalition.plan, poisonings, self.shared.batch
+        )
+        learner.stand(replica.model, replica.best_score)
+        if coalition.plan.thresholds.history:
+            pairs = reversed(replica.tried)
+            learner.remember((replica.file_of(base), replica.file_of(file)) for base, file in pairs)
+        return learner
+
+    def note(self, event: str, **words: Word) -> None:
+        """Write a line of the trace."""
+        self.shared.hear(self.shared.now(), event, self.config.instance, words)
+
+    @property
+    def decides(self) -> bool:
+        """Whether it is a member, and holds the key that the others know."""
+        return self.replica.state.members.nodes.get(self.node) == self.signer.key
 
     @property
     def masks(self) -> EpochKeys | None:
         """What masks its updates; None where they are not masked, or it has no keys."""
         masked = self.replica.state.genesis.masks
         return self.kept_keys.keys if masked and self.kept_keys is not None else None
-
-    def draws_from(self, base: Digest) -> bool:
-        """Whether hidden updates of a model are learned from half of the records, by lot.
-
-        They are after a round on it that came to nothing. Its sum may be open; whoever takes the
-        next one from it would have the update of a hospital that has a part in one of them.
-        """
-        state = self.replica.state
-        hides = state.genesis.masks or self.sums is not None
-        return hides and not state.is_new and base == state.model.tensors
 
     def keep_proposal(self, signed: Signed[Statement], draft: Draft | None) -> None:
         """Have the disk hold a proposal before this hospital signs anything that follows from it.
@@ -91,14 +144,14 @@ class Incarnation:
         if self.replica.state.models is not before:
             self.learner.stand(self.replica.model, self.replica.best_score)
         self.apply_consent()
-        if self.replica.state.epoch is not None:
-            self.follow(self.replica.state.epoch.said)
+        self._follow_epoch()
         self.signer.forget_before(block.core.height)
 
-    def follow(self, epoch: EpochCandidate) -> None:
-        """Take the keys of an epoch that is on the ledger, also to seal files."""
-        if self.kept_keys is not None:
-            self.kept_keys.follow(epoch)
+    def _follow_epoch(self) -> None:
+        """Use the keys of the ledger's current epoch, also to encrypt files."""
+        epoch = self.replica.state.epoch
+        if epoch is not None and self.kept_keys is not None:
+            self.kept_keys.follow(epoch.said)
             if self.kept_keys.keys is not None:
                 self.replica.blobs.seal(self.kept_keys.keys.files)
 
@@ -111,10 +164,4 @@ class Incarnation:
 
     def close(self) -> None:
         """Release the files."""
-        if self.kept_keys is not None:
-            self.kept_keys.close()
-        if self.opened_sums is not None:
-            self.opened_sums.close()
-        self.cosigner.close()
-        self.signer.close()
-        self.replica.close()
+        self._files.close()

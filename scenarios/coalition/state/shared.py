@@ -1,22 +1,22 @@
-"""What the hospitals of a run have agreed on, what they share, and who watches them."""
+"""What all hospitals of a run share, and the interface of their observer."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Protocol
 
 from tclearn.consensus.statements import Statement
-from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.keys.pair import PublicKey
 from tclearn.ledger.evidence.judgement import Evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import UpdateEntry
 
 from ...runtime.barrier import Barrier
+from ...runtime.directory import RunStore
 from ...runtime.plan import Plan
 from ...runtime.trace import Hear
-from ...scenario.notices import Notice
-from ..costs import CostProfile
+from ...scenario.scenario import Scenario
+from ..founding import Coalition
+from ..learning.batch_training import BatchTraining
 from ..learning.update_log import Origin
 from ..wire.verifier import Verifier
 
@@ -46,36 +46,6 @@ class Observer(Protocol):
         """A hospital finds that the hidden updates of a slot do not open, and why."""
 
 
-@dataclass(frozen=True, slots=True)
-class Rules:
-    """What all hospitals of a run have agreed on."""
-
-    notices: tuple[Notice, ...]
-    """What hospitals ask for, and who votes against it."""
-    told_keys: Mapping[NodeId, tuple[PublicKey, ...]]
-    """What those who join, or lose their key, will vote with; all were told outside the ledger."""
-    chain_id: Digest
-    """The chain that every signature names."""
-    round_count: int
-    """Rounds of learning; the slot after them decides the end."""
-    scheme: str
-    """``sequential`` or ``fedavg``."""
-    epoch_count: int
-    """Epochs of one training, for its simulated time."""
-    proposal_timeout_us: int
-    """How long a slot waits for its candidate; a leader waits half of it for updates."""
-    checkpoint_every: int
-    """Blocks from one signed head of a log to the next."""
-    pipeline: bool
-    """Whether the training of a round may begin while the one before is decided."""
-    keeps_models: bool
-    """Whether models are for members alone."""
-    costs: CostProfile
-    """What computing takes."""
-    genesis: Block
-    """The first block of every replica."""
-
-
 @dataclass(slots=True)
 class RunSegment:
     """How far the hospitals of a run go before the next barrier."""
@@ -101,8 +71,14 @@ class RunSegment:
 class Shared:
     """What all hospitals of a run share."""
 
-    rules: Rules
-    """What they have agreed on."""
+    scenario: Scenario
+    """The scenario, with the rounds of its faults converted to slots."""
+    coalition: Coalition
+    """Data, keys and genesis block. A hospital reads only its own data and private keys."""
+    directory: RunStore
+    """Where each hospital keeps its files."""
+    batch: BatchTraining
+    """Trains the hospitals of a round side by side."""
     verifier: Verifier
     """Checks signatures and proofs; what verified once is remembered for all."""
     observer: Observer

@@ -1,22 +1,26 @@
-"""What the shell of a hospital knows of the slot that is open."""
+"""The context of one hospital in one slot.
 
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+It is made when the slot opens. Everything that contributes, aggregates or exchanges messages in the
+slot is built from it alone, and is dropped with it.
+"""
+
+from collections.abc import Iterator
 
 from tclearn.consensus.messages import Propose
 from tclearn.consensus.statements import Proposal, Statement, sort_of
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.authority import Authority, violation_in
+from tclearn.ledger.authority import authority, violation_in
 from tclearn.ledger.format.block import Block, Core, core_hash
+from tclearn.ledger.format.body import Candidate, candidate_digest
 from tclearn.ledger.format.notice import MembershipNotice
-from tclearn.ledger.membership import Membership
-from tclearn.ledger.state import ChainState
+from tclearn.ledger.format.seal import NodeSeal
 
-from ..wire.contribution import Contribution
-from ..wire.messages import Draft
-from ..wire.sealing import absent_core, refusal_of_change, rejected_core, seal_of
+from ...runtime.payload import Effects
+from ..wire.messages import Draft, UpdateMessage
+from ..wire.sealing import absent_core, accepted_core, refusal_of_change, rejected_core, seal_of
+from .incarnation import Incarnation
 
 DRAFTS_MAX = 4
 """Drafts of one slot that are kept: a correct leader makes one."""
@@ -24,46 +28,72 @@ SIGNED_MAX = 100_000
 """Signed statements of one slot that are kept."""
 
 
-@dataclass(slots=True)
-class OpenSlot:
-    """Drafts, signed statements and updates of one slot."""
+class Slot:
+    """The chain before the slot, the hospital's tools, and the drafts and statements so far."""
 
-    slot: int
-    """The slot."""
-    leader: NodeId
-    """Who may propose."""
-    absent: Digest
-    """The value if no candidate comes."""
-    members: Membership
-    """Who decides it."""
-    outcomes: dict[Digest, tuple[Core, Draft | None]]
-    """What each value stands for: a core, and the draft of the candidate that led to it."""
-    drafts: dict[Digest, Draft] = field(default_factory=dict)
-    """What was proposed, by the value decided if it is accepted; of a correct leader one."""
-    candidates: dict[Digest, Draft] = field(default_factory=dict)
-    """The same by the digest of the candidate, the first of each."""
-    signed: dict[tuple[NodeId, Statement], Signed[Statement]] = field(default_factory=dict)
-    """What was said, in the order in which it was heard."""
-    updates: dict[NodeId, Contribution] = field(default_factory=dict)
-    """Contributions to the candidate, by author."""
-    awaited: int = 0
-    """How many contributions it may have."""
-    proposed: bool = False
-    """Whether this hospital has made a candidate."""
-    decided: Digest | None = None
-    """What the node decided."""
+    def __init__(self, mine: Incarnation) -> None:
+        """Open the slot after the last block, with what was signed in it before a crash."""
+        shared, state = mine.shared, mine.replica.state
+        self.number = state.height + 1
+        self.state = state
+        """The chain before the slot."""
+        self.model = mine.replica.model
+        """The file of the current model."""
+        self.leader = state.leader
+        self.node = mine.node
+        self.leads = self.leader == self.node
 
-    @classmethod
-    def after(
-        cls, state: ChainState, proposal_timeout_us: int, said: Iterable[Signed[Statement]]
-    ) -> "OpenSlot":
-        """The slot after a chain, with what this hospital has signed in it before."""
-        core = absent_core(state, proposal_timeout_us)
-        absent = core_hash(core)
-        found = cls(state.height + 1, state.leader, absent, state.members, {absent: (core, None)})
-        for signed in said:
-            found.keep(signed)
-        return found
+        self.mine = mine
+        """Files, keys and memory, which outlive the slot."""
+        self.config = mine.config
+        self.learner = mine.learner
+        self.signer = mine.signer
+        self.scenario = shared.scenario
+        self.costs = shared.coalition.costs
+        self.verifier = shared.verifier
+        self.observer = shared.observer
+        self.now = shared.now
+        self.timeout_us = shared.scenario.protocol.proposal_timeout_us
+        """How long the slot waits for its candidate."""
+
+        core = absent_core(state, self.timeout_us)
+        self.absent = core_hash(core)
+        """The value that is decided if no candidate arrives."""
+        self.outcomes: dict[Digest, tuple[Core, Draft | None]] = {self.absent: (core, None)}
+        """The core and the draft behind each value."""
+        self.drafts: dict[Digest, Draft] = {}
+        """Drafts by the value that accepts them; a correct leader makes one."""
+        self.candidates: dict[Digest, Draft] = {}
+        """The first draft of each candidate, by its digest."""
+        self.signed = {(each.node, each.statement): each for each in mine.signer.said(self.number)}
+        """Statements in the order of their arrival."""
+        self.proposed = False
+        """Whether this hospital has used its turn as the leader."""
+
+    def propose(
+        self,
+        candidate: Candidate,
+        file: bytes = b"",
+        attestations: tuple[NodeSeal, ...] = (),
+        *,
+        proofs: tuple[bytes, ...] = (),
+        total: bytes = b"",
+        pledges: tuple[bytes, ...] = (),
+        handed_in: tuple[UpdateMessage, ...] = (),
+    ) -> Effects:
+        """Put a candidate to the vote. The arguments are the fields of its `Draft`."""
+        self.proposed = True
+        core = accepted_core(self.state, candidate, self.now(), self.node)
+        values = core_hash(core), core_hash(rejected_core(core))
+        proposal = Propose(self.number, candidate_digest(candidate), *values)
+        draft = Draft(core, candidate, file, attestations, proofs, total, pledges, handed_in)
+        self.keep_draft(draft, proposal)
+        return (proposal,)
+
+    def accuse_of_update(self, message: UpdateMessage) -> None:
+        """Keep a signed update with a false row count or a false proof as evidence."""
+        self.mine.note("accuse", node=message.entry.author)
+        self.mine.evidence.accuse_of_update(message, self.state.head)
 
     def keep(self, signed: Signed[Statement]) -> bool:
         """Keep a statement; False if there is no room."""
@@ -107,26 +137,20 @@ class OpenSlot:
         absent, *named = self.outcomes
         return (*named[:2], absent)
 
-    def recordable(
-        self, state: ChainState, known: Authority
-    ) -> tuple[Block, tuple[bytes, ...]] | None:
+    def recordable(self, value: Digest) -> tuple[Block, tuple[bytes, ...]] | None:
         """The block of what was decided, with its files, once what is held shows it to an auditor.
 
         A decision may overtake the proposal, the verdicts or the votes that it rests on.
-
-        Args:
-            state: Our chain before it.
-            known: Who may decide, and who we are.
         """
-        found = None if self.decided is None else self.outcomes.get(self.decided)
-        if found is None or self.decided is None:
+        if value not in self.outcomes:
             return None
-        core, draft = found
+        core, draft = self.outcomes[value]
+        state, known = self.state, authority(self.state, self.node)
         if isinstance(core.body, MembershipNotice) and refusal_of_change(state, core):
             return None  # too many liars have decided what the chain forbids
-        seal = seal_of(self.signed.values(), self.decided, core, draft, known.members.digests)
+        seal = seal_of(self.signed.values(), value, core, draft, known.members.digests)
         block = Block(core, seal)
-        if violation_in(block, self.decided, known, state.leader) is not None:
+        if violation_in(block, value, known, state.leader) is not None:
             return None
         return block, () if draft is None else draft.files
 

@@ -1,135 +1,71 @@
-"""What the leader of a round puts to the vote: a model made of the updates, or whose are opened.
-
-A liar puts something else to the vote. What an honest leader makes all others can make again.
-"""
+"""Aggregation in plaintext: the leader sees every update, with or without a norm proof."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 
-from tclearn.crypto.digest import sha256
-from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.admission import UpdateStatus
-from tclearn.fl.update import Update, delta_to_bytes
-from tclearn.ledger.format.seal import NodeSeal
-from tclearn.ledger.hiding.collecting import collected
-from tclearn.ledger.state import epoch_of
+from tclearn.fl.update import Update, delta_from_bytes, update_digest
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.norm import check_total
 
-from ...adversaries import Interposer
-from ...runtime.payload import Effects
-from ..learning.candidates import model_candidate
+from ...runtime.payload import NO_COST, Cost, Effects, Work
 from ..learning.norms import sum_of_payloads
-from ..state.incarnation import Incarnation
-from ..state.proposing import proposed, proposed_draft
-from ..state.shared import Shared
-from ..state.slot import OpenSlot
-from ..wire.contribution import Contribution, sorted_by_author
-from ..wire.messages import Draft, UpdateMessage
-from ..wire.sealing import accepted_core
-from .encrypted import SumExchange, proposed_mean
+from ..wire.messages import UpdateMessage
+from .base import Aggregation, Contribution
 
 
-class Combining:
-    """Makes one hospital's candidates, where it leads."""
+class ClearAggregation(Aggregation):
+    """Averages the updates, or filters them and applies the scenario's aggregation rule."""
 
-    def __init__(
-        self, node: NodeId, interposer: Interposer | None, shared: Shared, sums: SumExchange
-    ) -> None:
-        """Make none yet.
+    hides = False
 
-        Args:
-            node: Who leads.
-            interposer: What it lies by; None of an honest one.
-            shared: What all hospitals share.
-            sums: Opens encrypted sums with the others.
-        """
-        self._node = node
-        self._interposer = interposer
-        self._shared = shared
-        self._sums = sums
-
-    def combine(self, open_slot: OpenSlot, mine: Incarnation) -> Effects:
-        """Put the mean of the updates to the vote; a liar something else."""
-        open_slot.proposed = True
-        if mine.replica.state.genesis.masks:
-            return self._collect(open_slot, mine)
-        if mine.sums is not None:
-            return self._sums.ask(open_slot, mine, mine.sums)
-        framed = self._framed(open_slot)
-        if mine.learner.combines and not framed:
-            return self._admit(open_slot, mine)
-        parts = framed or sorted_by_author(open_slot.updates)
-        total = self._total(parts, mine)
-        made = mine.learner.combine(mine.replica.model, _updates(parts), total)
-        if framed:
-            made = mine.learner.spoiled(made)
-        return (proposed_mean(open_slot, mine, self._shared, self._node, made, parts, total),)
-
-    def _admit(self, open_slot: OpenSlot, mine: Incarnation) -> Effects:
-        """Put to the vote what the admitted updates make, and show everybody all of them.
-
-        Where none is admitted there is no candidate, and the slot ends without one.
-        """
-        state, parts = mine.replica.state, sorted_by_author(open_slot.updates)
-        made, fates = mine.learner.admitted(mine.replica.model, _updates(parts))
+    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+        """Sign the update, with a norm proof if the scenario asks for one."""
+        slot = self._slot
+        made = slot.learner.prove(update.sample_count, self._place, None)
         if made is None:
+            entry = slot.learner.entry(update)
+            return Contribution(update, entry, self._sign(entry)), NO_COST
+        own = Contribution(update, made.entry, self._sign(made.entry), made.file, made.payload)
+        return own, {Work.PROVE: slot.costs.prove_us(update.delta.numel())}
+
+    def check(self, message: UpdateMessage) -> Contribution:
+        """Check that the update matches the signed digest or the proven commitment."""
+        learner, entry = self._slot.learner, message.entry
+        if learner.norm is None:
+            delta = delta_from_bytes(learner.model, message.delta)
+        else:
+            file = self._check_proof(message, committed=True)
+            values = check_total(self._rule, [file.commitment], message.payload)
+            delta = learner.norm.update_of(values)
+        update = Update(entry.author, delta, entry.sample_count)
+        if learner.norm is None and (found := update_digest(update)) != entry.update:
+            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", found.hex())
+        return Contribution(update, entry, message.signature, message.proof, message.payload)
+
+    def aggregate(self, parts: Sequence[Contribution]) -> Effects:
+        """Propose the aggregate. A framing leader pairs a bad model with its victim's update."""
+        slot, learner, interposer = self._slot, self._slot.learner, self._slot.config.interposer
+        victim = None if interposer is None else interposer.victim(slot.number)
+        framed = [part for part in parts if part.entry.author == victim]
+        if learner.combines and not framed:
+            return self._admit(parts)
+        parts, total = framed or parts, b""
+        if learner.norm is not None:
+            total = sum_of_payloads(self._rule, [part.payload for part in parts])
+        model = learner.combine(slot.model, _updates(parts), total)
+        return self._propose_model(learner.spoiled(model) if framed else model, parts, total)
+
+    def _admit(self, parts: Sequence[Contribution]) -> Effects:
+        """Propose the aggregate of the admitted updates, if any, and attach all for checking."""
+        slot = self._slot
+        model, statuses = slot.learner.admitted(slot.model, _updates(parts))
+        if model is None:
             return ()
-        chosen = [
-            part for part, fate in zip(parts, fates, strict=True) if fate is UpdateStatus.ADMITTED
-        ]
-        entries = tuple(part.entry for part in chosen)
-        candidate = model_candidate(
-            made, state.model.tensors, self._shared.rules.scheme, entries, b""
-        )
-        seals = tuple(NodeSeal(part.entry.author, part.signature) for part in chosen)
-        shown = tuple(
-            UpdateMessage(
-                open_slot.slot,
-                state.model.tensors,
-                part.entry,
-                b"" if part.update is None else delta_to_bytes(part.update.delta),
-                part.signature,
-            )
-            for part in parts
-        )
-        files = (made.file, seals, (), b"", shown)
-        now_us = self._shared.now()
-        return (proposed(open_slot, state, now_us, self._node, candidate, *files),)
-
-    def _collect(self, open_slot: OpenSlot, mine: Incarnation) -> Effects:
-        """Put to the vote whose hidden updates are opened; nothing where too few came."""
-        state = mine.replica.state
-        if len(open_slot.updates) < epoch_of(state).threshold:
-            return ()
-        parts = sorted_by_author(open_slot.updates)
-        entries = tuple(part.entry for part in parts)
-        candidate, masked = collected(entries, [part.payload for part in parts], state)
-        if self._interposer is not None and self._interposer.adds_wrongly(open_slot.slot):
-            masked = bytes([masked[0] ^ 1]) + masked[1:]
-            candidate = replace(candidate, masked=sha256(masked))
-        draft = Draft(
-            accepted_core(state, candidate, self._shared.now(), self._node),
-            candidate,
-            b"",
-            tuple(NodeSeal(part.entry.author, part.signature) for part in parts),
-            tuple(part.proof for part in parts),
-            masked,
-            tuple(part.pledge for part in parts),
-        )
-        return (proposed_draft(open_slot, draft),)
-
-    def _framed(self, open_slot: OpenSlot) -> Sequence[Contribution]:
-        """The one update beside which a liar puts a bad model; none of an honest leader."""
-        victim = None if self._interposer is None else self._interposer.victim(open_slot.slot)
-        return [part for author, part in open_slot.updates.items() if author == victim]
-
-    def _total(self, parts: Sequence[Contribution], mine: Incarnation) -> bytes:
-        """What opens the sum of the commitments; empty where nothing is proven."""
-        rule = mine.replica.state.genesis.norm
-        if rule is None:
-            return b""
-        return sum_of_payloads(rule, [part.payload for part in parts])
+        pairs = zip(parts, statuses, strict=True)
+        admitted = [part for part, status in pairs if status is UpdateStatus.ADMITTED]
+        shown = tuple(part.message(slot) for part in parts)
+        return self._propose_model(model, admitted, handed_in=shown)
 
 
 def _updates(parts: Sequence[Contribution]) -> Sequence[Update]:
-    """The updates of contributions that are not hidden."""
     return [part.update for part in parts if part.update is not None]

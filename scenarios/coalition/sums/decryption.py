@@ -22,9 +22,9 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import NormRule, check_total, decode_proof_file, params_of
 from tclearn.ledger.state import ChainState
 
-from ..wire.contribution import Contribution
 from ..wire.joint_key import ATTEMPTS_MAX, Residues, SumKeys, packing_of, read_encrypted
 from ..wire.sum_messages import SumRequest, SumTerm, sum_name
+from .base import Contribution
 
 
 @dataclass(frozen=True, slots=True)

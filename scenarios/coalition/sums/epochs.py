@@ -3,7 +3,7 @@
 Source: docs/secure-aggregation.md, epochs.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from tclearn.consensus.quorums.sets import greatest_quorum
@@ -15,11 +15,10 @@ from tclearn.ledger.format.epoch import EpochCandidate, pair_count
 from tclearn.ledger.hiding.key_exchange import KeyExchange, KeyMessage
 from tclearn.ledger.state import ChainState
 
-from ...runtime.payload import Effect, Effects, Post, Refused, Wait, Work
+from ...runtime.payload import Effect, Effects, Post, Refused, Wait
 from ..state.incarnation import Incarnation
-from ..state.proposing import proposed
-from ..state.shared import Shared
-from ..state.slot import OpenSlot
+from ..state.slot import Slot
+from ..wire.handlers import handles
 
 CARDS: Final = "cards"
 """The key under which the patience for cards ends, again and again."""
@@ -30,34 +29,16 @@ _TRIES: Final = 8
 class EpochExchange:
     """One hospital's part in making the keys of one epoch."""
 
-    def __init__(
-        self,
-        peers: tuple[str, ...],
-        shared: Shared,
-        mine: Incarnation,
-        open_slot: OpenSlot,
-        silent: Collection[NodeId],
-    ) -> None:
-        """Begin with its own card alone.
-
-        Args:
-            peers: The other instances.
-            shared: What all hospitals share.
-            mine: What this one works with.
-            open_slot: The slot in which the keys are to be agreed on.
-            silent: Who did not answer when a sum had to be opened; as the leader this hospital
-                leaves them out.
-        """
-        self._peers, self._shared, self._mine, self._slot = peers, shared, mine, open_slot
-        state, kept = mine.replica.state, mine.kept_keys
-        rule, node = state.genesis.epochs, mine.learner.node
-        if rule is None or kept is None:
+    def __init__(self, slot: Slot) -> None:
+        """Start with this hospital's card. Authors that blocked the last sum are not awaited."""
+        state, kept = slot.state, slot.mine.kept_keys
+        if state.genesis.epochs is None or kept is None:
             raise Violation("BAD_EPOCH", "a coalition whose members make keys", "another")
-        self._node = node
+        self._slot, self._kept = slot, kept
         members = candidates_for_keys(state)
-        self._awaited = members - {node} - set(silent)
-        place = (shared.rules.chain_id, open_slot.slot, slots_of(rule, state.members))
-        self._exchange = KeyExchange(node, *place, members, kept.secret)
+        self._awaited = members - {slot.node} - slot.mine.memory.silent
+        place = (state.chain_id, slot.number, slots_of(state.genesis.epochs, state.members))
+        self._exchange = KeyExchange(slot.node, *place, members, kept.secret)
         self._shown = (False, False)
         self._tries = 0
 
@@ -65,11 +46,12 @@ class EpochExchange:
         """Show what others seal their part to."""
         return (*self._show(), self._patience())
 
-    def handle(self, message: KeyMessage) -> Effects:
+    @handles(KeyMessage)
+    def _receive(self, _: str, message: KeyMessage) -> Effects:
         """Take in another's card; show more once there is more to show."""
-        card, members = message.card, self._mine.replica.state.members
+        card, members = message.card, self._slot.state.members
         try:
-            self._shared.verifier.check_card(card, message.signature, members)
+            self._slot.verifier.check_card(card, message.signature, members)
             self._exchange.take(card)
         except (ChannelError, SignatureError, Violation) as error:
             return (Refused(card.node, str(error)),)
@@ -80,8 +62,10 @@ class EpochExchange:
             effects += self._show()
         return (*effects, *self._propose(patient=True))
 
-    def due(self) -> Effects:
+    def due(self, key: str) -> Effects:
         """Show the card again, for those who missed it; halfway the leader takes who is there."""
+        if key != CARDS:
+            return ()
         self._tries += 1
         if self._slot.proposed or self._tries >= _TRIES:
             return ()
@@ -89,35 +73,34 @@ class EpochExchange:
         return found or (*self._show(), self._patience())
 
     def _patience(self) -> Wait:
-        delay_us = self._shared.rules.proposal_timeout_us // _TRIES
-        return Wait(delay_us, CARDS, self._slot.slot)
+        delay_us = self._slot.timeout_us // _TRIES
+        return Wait(delay_us, CARDS, self._slot.number)
 
     def _show(self) -> Effects:
         """Show the card; what it says that this hospital holds is on the disk before."""
-        kept, costs = self._mine.kept_keys, self._shared.rules.costs
         card = self._exchange.card()
-        if card.held and kept is not None:
-            kept.keep(self._exchange.received)
-        signature = self._mine.signer.sign_card(card)
-        return (Post(self._peers, KeyMessage(card, signature), {Work.SIGN: costs.sign_us}),)
+        if card.held:
+            self._kept.keep(self._exchange.received)
+        signature = self._slot.signer.sign_card(card)
+        return (
+            Post(self._slot.config.peers, KeyMessage(card, signature), self._slot.mine.signing),
+        )
 
     def _propose(self, *, patient: bool) -> Effects:
         """As the leader, put to the vote who holds the same as every other."""
-        open_slot, state = self._slot, self._mine.replica.state
-        if open_slot.leader != self._node or open_slot.proposed:
+        state = self._slot.state
+        if not self._slot.leads or self._slot.proposed:
             return ()
-        members = self._awaited | {self._node}
+        members = self._awaited | {self._slot.node}
         pairs = [pair for pair in self._exchange.agreeing() if members.issuperset(pair)]
         if len(pairs) < pair_count(len(members)):
             if patient:
                 return ()
-            members = _most_agreeing(self._node, pairs)
+            members = _most_agreeing(self._slot.node, pairs)
         if not greatest_quorum(members, state.members.quorum_sets):
             return ()
         number = 1 if state.epoch is None else state.epoch.said.number + 1
-        open_slot.proposed = True
-        candidate = self._exchange.candidate(number, members)
-        return (proposed(open_slot, state, self._shared.now(), self._node, candidate, b""),)
+        return self._slot.propose(self._exchange.candidate(number, members))
 
 
 def _most_agreeing(node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]]) -> frozenset[NodeId]:
@@ -139,5 +122,5 @@ def holds(mine: Incarnation, candidate: EpochCandidate) -> bool:
     """Whether what a leader says of new keys is true as far as this hospital can tell."""
     kept = mine.kept_keys
     return kept is not None and (
-        mine.learner.node not in candidate.members or kept.agreed(candidate) is not None
+        mine.node not in candidate.members or kept.agreed(candidate) is not None
     )

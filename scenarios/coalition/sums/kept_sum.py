@@ -16,7 +16,7 @@ from tclearn.ledger.format.codec import codec
 from tclearn.ledger.format.scalars import Positive
 from tclearn.ledger.storage.stores import Blobs
 
-from ..wire.contribution import Contribution
+from .base import Contribution
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,25 +4,46 @@ A message is a value; its size is that of its real bytes: the encoded statement,
 the model or update that travels with it.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import ClassVar
+from typing import Final
 
-from tclearn.consensus.statements import Statement, ViewChange, kind_of, signing_fields
+from tclearn.consensus.statements import (
+    Proposal,
+    Statement,
+    Verdict,
+    ViewChange,
+    kind_of,
+)
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.encoding import encode
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.format.block import Core, core_value
+from tclearn.ledger.authority import signature_count
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.block import Core, core_value, decode_block
 from tclearn.ledger.format.body import CANDIDATE, Candidate
-from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.checkpoint import (
     Checkpoint,
     Cosignature,
 )
-from tclearn.ledger.format.notice import Notice
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.notice import EvidenceNotice, Notice
 from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.wire import Checks, Purpose, WireMessage
 
-from ...runtime.trace import Word
+AHEAD: Final = 2
+"""A hospital asks for something in the second slot after its last block, so that all hear of it."""
+
+Motion = tuple[Candidate, bytes, tuple[NodeSeal, ...]]
+"""What is put to the vote in the place of a model: a notice or the end, the file that goes with it,
+and the signatures of its authors."""
+
+
+EXHIBIT_SIGNATURES = 2
+"""Signatures in a file of evidence: those of two statements, as a rule."""
+
 
 BLOCKS_MAX = 32
 """Blocks in one answer to who is behind."""
@@ -57,9 +78,16 @@ class Draft:
         named = (self.file, self.total, *self.proofs, *self.pledges)
         return tuple(dict.fromkeys(file for file in named if file))
 
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+        seals = sum(len(seal.signature) + len(seal.node) for seal in self.attestations)
+        updates = sum(each.size_bytes for each in self.handed_in)
+        return len(encode(core_value(self.core))) + sum(map(len, self.files)) + seals + updates
+
 
 @dataclass(frozen=True, slots=True)
-class StatementMessage:
+class StatementMessage(WireMessage):
     """A signed statement of the consensus protocol."""
 
     signed: Signed[Statement]
@@ -88,9 +116,42 @@ class StatementMessage:
         """Whether its sender waits for the decision of the slot."""
         return self.again or isinstance(self.signed.statement, ViewChange)
 
+    @property
+    def purpose(self) -> Purpose:
+        """Proposal, verdict or vote."""
+        match self.signed.statement:
+            case Proposal():
+                return Purpose.PROPOSAL
+            case Verdict():
+                return Purpose.VERDICT
+            case _:
+                return Purpose.VOTE
+
+    @property
+    def parts(self) -> Mapping[Purpose, int]:
+        """The model and the proofs of a proposal; the files of a notice count as proposal."""
+        draft = self.draft
+        if draft is None or not isinstance(draft.candidate, ModelCandidate | CollectionCandidate):
+            return {}
+        model = len(draft.file)
+        sizes = {Purpose.MODEL: model, Purpose.PROOF: sum(map(len, draft.files)) - model}
+        return {purpose: size for purpose, size in sizes.items() if size}
+
+    @property
+    def label(self) -> tuple[str, NodeId]:
+        """Kind and author in the trace."""
+        return kind_of(self.signed.statement), self.signed.node
+
+    def checks(self, height: int) -> Checks:
+        """Every statement, and the updates and proofs of a draft."""
+        statements, draft = 1 + len(self.supporting), self.draft
+        if draft is None:
+            return Checks(statements)
+        return Checks(statements + len(draft.handed_in), len(draft.proofs))
+
 
 @dataclass(frozen=True, slots=True)
-class UpdateMessage:
+class UpdateMessage(WireMessage):
     """A hospital's contribution to the round, for the slot's leader."""
 
     slot: int
@@ -113,6 +174,8 @@ class UpdateMessage:
     payload_signature: bytes = b""
     """The author's over an encrypted payload, for those who open the sum; else empty."""
 
+    purpose = Purpose.UPDATE
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire: digests and integers beside the update and its signatures."""
@@ -125,11 +188,24 @@ class UpdateMessage:
         """Who signed it."""
         return self.entry.author
 
-    waiting: ClassVar[bool] = False
+    @property
+    def parts(self) -> Mapping[Purpose, int]:
+        """The proof, with the payload and the pledge."""
+        proven = len(self.proof) + len(self.payload) + len(self.pledge)
+        return {Purpose.PROOF: proven} if proven else {}
+
+    @property
+    def label(self) -> tuple[str, NodeId]:
+        """Kind and author in the trace."""
+        return "update", self.entry.author
+
+    def checks(self, height: int) -> Checks:
+        """The author's signatures and its norm proof."""
+        return Checks(2 if self.payload_signature else 1, 1 if self.proof else 0)
 
 
 @dataclass(frozen=True, slots=True)
-class DraftRequest:
+class DraftRequest(WireMessage):
     """A hospital heard of a proposal from others and asks what it is about. Not signed: it asks."""
 
     slot: int
@@ -137,16 +213,20 @@ class DraftRequest:
     value: Digest
     """The value decided if the proposal is accepted."""
 
+    purpose = Purpose.CATCH_UP
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         return len(self.value) + 16
 
-    waiting: ClassVar[bool] = False
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()
 
 
 @dataclass(frozen=True, slots=True)
-class NoticeMessage:
+class NoticeMessage(WireMessage):
     """A hospital asks the leader of a slot to put a notice to the vote there."""
 
     turn: int
@@ -156,17 +236,17 @@ class NoticeMessage:
     seal: NodeSeal
     """Its signature."""
 
+    slot = None
+    purpose = Purpose.PROPOSAL
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire: the encoded notice and its signature."""
         return len(encode(CANDIDATE.write(self.notice))) + len(self.seal.signature) + 16
 
-    slot: ClassVar[None] = None
-    waiting: ClassVar[bool] = False
-
 
 @dataclass(frozen=True, slots=True)
-class MissedAnswer:
+class MissedAnswer(WireMessage):
     """What the asker missed. Nothing of it is believed: every block is checked as an audit does."""
 
     node: NodeId
@@ -181,48 +261,42 @@ class MissedAnswer:
     model: bytes = b""
     """The file of the model in force, for who has become a member and had none; else empty."""
 
+    slot = None
+    purpose = Purpose.CATCH_UP
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         blocks = sum(len(payload) + sum(map(len, files)) for payload, files in self.blocks)
         return 16 + len(self.model) + blocks + sum(each.size_bytes for each in self.statements)
 
-    slot: ClassVar[None] = None
-    waiting: ClassVar[bool] = False
+    def checks(self, height: int) -> Checks:
+        """Its statements, and the blocks that the receiver does not have yet."""
+        parts = [each.checks(height) for each in self.statements]
+        parts += [_checks_of_block(payload, height) for payload, _ in self.blocks[:BLOCKS_MAX]]
+        return Checks(sum(each.signatures for each in parts), sum(each.proofs for each in parts))
 
 
-def statement_message(
-    signed: Signed[Statement],
-    draft: Draft | None,
-    chain_id: Digest,
-    quorum_set: Digest,
-    supporting: tuple[Signed[Statement], ...] = (),
-    *,
-    again: bool = False,
-) -> StatementMessage:
-    """Wrap a signed statement, measuring it once for all receivers."""
-    size = sum(
-        len(encode(signing_fields(each.statement, chain_id, each.node, quorum_set)[1]))
-        + len(each.signature)
-        for each in (signed, *supporting)
-    )
-    if draft is not None:
-        seals = sum(len(seal.signature) + len(seal.node) for seal in draft.attestations)
-        size += len(encode(core_value(draft.core))) + sum(map(len, draft.files)) + seals
-        size += sum(each.size_bytes for each in draft.handed_in)
-    return StatementMessage(signed, draft, size, supporting, again)
-
-
-def describe(message: StatementMessage | UpdateMessage) -> dict[str, Word]:
-    """Kind, author and slot of a message, for the trace."""
-    kind = "update"
-    if isinstance(message, StatementMessage):
-        kind = kind_of(message.signed.statement)
-    return {"kind": kind, "by": message.author, "slot": message.slot}
+def _checks_of_block(payload: bytes, height: int) -> Checks:
+    try:
+        block, _ = decode_block(payload)
+    except Violation:
+        return Checks()  # refused unseen
+    if block.core.height <= height:
+        return Checks()
+    match block.core.body:
+        case ModelCandidate(collection=bytes()):
+            return Checks(signature_count(block))
+        case ModelCandidate(updates=updates) | CollectionCandidate(updates=updates):
+            return Checks(signature_count(block), sum(each.proof is not None for each in updates))
+        case EvidenceNotice():
+            return Checks(signature_count(block) + EXHIBIT_SIGNATURES)
+        case _:
+            return Checks(signature_count(block))
 
 
 @dataclass(frozen=True, slots=True)
-class HeadMessage:
+class HeadMessage(WireMessage):
     """An owner asks a witness to cosign the head of its log."""
 
     owner: NodeId
@@ -236,18 +310,18 @@ class HeadMessage:
     proof: tuple[Digest, ...]
     """That the head contains the log of that size."""
 
+    slot = None
+    purpose = Purpose.CHECKPOINT
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         digests = sum(map(len, self.proof)) + len(self.checkpoint.root)
         return digests + len(self.cosignature.signature) + len(self.checkpoint.origin) + 16
 
-    slot: ClassVar[None] = None
-    waiting: ClassVar[bool] = False
-
 
 @dataclass(frozen=True, slots=True)
-class CosignatureMessage:
+class CosignatureMessage(WireMessage):
     """A witness answers: its cosignature, or the size at which it cosigned last."""
 
     witness: NodeId
@@ -259,18 +333,18 @@ class CosignatureMessage:
     cosignature: Cosignature | None
     """The cosignature, if the witness was convinced."""
 
+    slot = None
+    purpose = Purpose.CHECKPOINT
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         signature = 0 if self.cosignature is None else len(self.cosignature.signature)
         return signature + len(self.origin) + 16
 
-    slot: ClassVar[None] = None
-    waiting: ClassVar[bool] = False
-
 
 @dataclass(frozen=True, slots=True)
-class ReviewRequest:
+class ReviewRequest(WireMessage):
     """A hospital shows a reviewer what it learns from."""
 
     turn: int
@@ -282,10 +356,14 @@ class ReviewRequest:
     data: Digest
     """The commitment to the images with their labels."""
 
+    slot = None
+    purpose = Purpose.RECORDS
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         return len(self.images) + len(self.data) + 48
 
-    slot: ClassVar[None] = None
-    waiting: ClassVar[bool] = False
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()

@@ -33,11 +33,17 @@ from tclearn.ledger.format.block import (
     recorded_as,
 )
 from tclearn.ledger.format.body import Candidate, candidate_digest
-from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.notice import EvidenceNotice
 from tclearn.ledger.format.scalars import TEXT_SIZE_MAX
-from tclearn.ledger.format.seal import ProposalSeal, Seal, VerdictSeal, VoteSeal, vote_seal
+from tclearn.ledger.format.seal import (
+    ProposalSeal,
+    Seal,
+    VerdictSeal,
+    VoteSeal,
+    vote_seal,
+)
 from tclearn.ledger.membership import RefusedChange
 from tclearn.ledger.state import ChainState
 
@@ -225,3 +231,8 @@ def _verdict_seal(verdict: Verdict, signed: Signed[Statement]) -> VerdictSeal:
         scores=verdict.scores,
         signature=signed.signature,
     )
+
+
+def end_of(state: ChainState) -> EndCandidate:
+    """The candidate that ends a ledger."""
+    return EndCandidate(state.height + 1, state.accepted_count, state.model.tensors)

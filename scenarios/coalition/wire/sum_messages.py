@@ -6,11 +6,12 @@ encrypted update as its author signed it.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import ClassVar, Final
+from typing import Final
 
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.wire import Checks, Purpose, WireMessage
 
 TERM_LABEL: Final = "tclearn/sum-term/v1"
 """Domain label and FIPS 204 context of an author's signature over its encrypted update."""
@@ -35,7 +36,7 @@ class SumTerm:
 
 
 @dataclass(frozen=True, slots=True)
-class SumRequest:
+class SumRequest(WireMessage):
     """A leader asks holders of a joint key to add up encrypted updates, and to open the sum."""
 
     slot: int
@@ -51,17 +52,21 @@ class SumRequest:
     signature: bytes
     """The leader's, over ``tclearn/sum-request/v1``."""
 
+    purpose = Purpose.OPENING
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire: names count as digests."""
         terms = sum(64 + len(each.payload) + len(each.signature) for each in self.terms)
         return 48 + 32 * len(self.responders) + len(self.signature) + terms
 
-    waiting: ClassVar[bool] = False
+    def checks(self, height: int) -> Checks:
+        """The signatures of the leader and of each author."""
+        return Checks(1 + len(self.terms))
 
 
 @dataclass(frozen=True, slots=True)
-class PartialMessage:
+class PartialMessage(WireMessage):
     """A holder's part of the decryption of a sum."""
 
     slot: int
@@ -75,12 +80,12 @@ class PartialMessage:
     signature: bytes
     """The holder's, over the question and this part."""
 
+    purpose = Purpose.OPENING
+
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         return 56 + len(self.signature) + len(self.partial)
-
-    waiting: ClassVar[bool] = False
 
 
 def sum_name(payloads: Sequence[tuple[NodeId, Digest]]) -> Digest:

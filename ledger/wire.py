@@ -1,0 +1,75 @@
+"""The base class of the messages between hospitals.
+
+A message describes itself to the network, the traffic meter, the cost model and the trace, so none
+of them lists the message types. It is defined here because `ledger.hiding` has messages, too.
+"""
+
+from collections.abc import Mapping
+from enum import StrEnum, unique
+from typing import TYPE_CHECKING, NamedTuple
+
+from tclearn.crypto.keys.identity import NodeId
+
+
+@unique
+class Purpose(StrEnum):
+    """What a message, or a part of one, is for."""
+
+    UPDATE = "update"
+    PROPOSAL = "proposal"
+    MODEL = "model"
+    PROOF = "proof"
+    OPENING = "opening"
+    KEYS = "keys"
+    VERDICT = "verdict"
+    VOTE = "vote"
+    CATCH_UP = "catch-up"
+    CHECKPOINT = "checkpoint"
+    SEAL = "seal"
+    RECORDS = "records"
+
+
+class Checks(NamedTuple):
+    """How much the receiver of a message has to verify."""
+
+    signatures: int = 0
+    proofs: int = 0
+
+
+class WireMessage:
+    """A message. A subclass is a frozen dataclass with `slot`, `size_bytes` and `purpose`."""
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:  # at run time a dataclass would take these for the defaults of its fields
+
+        @property
+        def slot(self) -> int | None:
+            """The slot in which it is handled; None to handle it on arrival."""
+
+        @property
+        def size_bytes(self) -> int:
+            """Bytes on the wire."""
+
+        @property
+        def purpose(self) -> Purpose:
+            """The stage under which its bytes are counted."""
+
+    @property
+    def parts(self) -> Mapping[Purpose, int]:
+        """Bytes that are counted under other stages, such as the model in a proposal."""
+        return {}
+
+    @property
+    def waiting(self) -> bool:
+        """Whether the sender waits for the decision of the slot, and may have missed it."""
+        return False
+
+    @property
+    def label(self) -> tuple[str, NodeId] | None:
+        """Kind and author in the trace; None if its delivery is not traced."""
+        return None
+
+    def checks(self, height: int) -> Checks:
+        """What a receiver with a ledger of this height verifies; by default one signature."""
+        return Checks(signatures=1)

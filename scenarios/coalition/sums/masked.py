@@ -1,0 +1,83 @@
+"""Aggregation under masks. One slot decides whose updates count; `unmasking` follows in the next.
+
+Source: docs/secure-aggregation.md.
+"""
+
+from collections.abc import Sequence, Set
+from dataclasses import replace
+
+from tclearn.crypto.digest import sha256
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.update import Update
+from tclearn.ledger.hiding.collecting import Hidden, Place, check_hidden, collected
+from tclearn.ledger.state import epoch_of
+
+from ...errors import SimulationError
+from ...runtime.payload import Cost, Effects, Work
+from ..wire.messages import UpdateMessage
+from .base import Aggregation, Contribution, attestations_of
+
+
+class MaskedAggregation(Aggregation):
+    """Masks this hospital's update, and collects those of the others when it leads."""
+
+    hides = True
+
+    @property
+    def authors(self) -> Set[NodeId]:
+        """The hospitals that have the keys of the epoch."""
+        return super().authors & set(epoch_of(self._slot.state).said.members)
+
+    @property
+    def has_keys(self) -> bool:
+        """False if this hospital was absent when the keys were made."""
+        return self._slot.mine.masks is not None
+
+    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+        """Mask, prove and sign the update, and remember it for a dispute."""
+        hidden, cost = self._hide(update, self._place)
+        self._slot.mine.memory.hidden = hidden
+        files = (hidden.proof, hidden.payload, hidden.pledge)
+        return Contribution(None, hidden.entry, self._sign(hidden.entry), *files), cost
+
+    def hide_again(self, place: Place) -> tuple[Hidden, Cost]:
+        """Recompute a masked update after a crash: all of its inputs are on the disk."""
+        update, training = self.train(place.slot, place.base, self._slot.model)
+        self._slot.learner.origin(place.slot)  # the observer has it already
+        hidden, hiding = self._hide(update, place)
+        return hidden, {**training, **hiding}
+
+    def _hide(self, update: Update, place: Place) -> tuple[Hidden, Cost]:
+        slot, keys, length = self._slot, self._slot.mine.masks, update.delta.numel()
+        if keys is None:
+            raise SimulationError(f"expected {slot.node} to have the keys of the epoch")
+        hidden = slot.learner.hide(epoch_of(slot.state).threshold, update.sample_count, place, keys)
+        return hidden, {
+            Work.PROVE: slot.costs.prove_us(length),
+            Work.MASK: slot.costs.mask_us(length, len(slot.state.members.nodes)),
+        }
+
+    def check(self, message: UpdateMessage) -> Contribution:
+        """Check the proof, and that the masked update matches its author's pledge."""
+        self._check_proof(message, committed=False)
+        check_hidden(self._rule, message.entry, message.pledge, message.payload, self._slot.state)
+        files = (message.proof, message.payload, message.pledge)
+        return Contribution(None, message.entry, message.signature, *files)
+
+    def aggregate(self, parts: Sequence[Contribution]) -> Effects:
+        """Propose the collection with its masked sum, unless too few updates arrived."""
+        slot, interposer = self._slot, self._slot.config.interposer
+        if len(parts) < epoch_of(slot.state).threshold:
+            return ()
+        entries = tuple(part.entry for part in parts)
+        candidate, masked = collected(entries, [part.payload for part in parts], slot.state)
+        if interposer is not None and interposer.adds_wrongly(slot.number):
+            masked = bytes([masked[0] ^ 1]) + masked[1:]
+            candidate = replace(candidate, masked=sha256(masked))
+        return slot.propose(
+            candidate,
+            attestations=attestations_of(parts),
+            proofs=tuple(part.proof for part in parts),
+            total=masked,
+            pledges=tuple(part.pledge for part in parts),
+        )
