@@ -35,6 +35,7 @@ from ..scenario.scenario import Scenario
 from ..text.shell import command_line
 from . import RUNS_FOLDER
 from .anchoring import keep_anchor
+from .norm_proofs import count_proofs
 from .recorded import packed
 from .results import RunResult
 from .summary import (
@@ -201,6 +202,8 @@ def _carried_out(
         write_tables(outcome, directory.metrics)
         screened = _screened(scenario, coalition, outcome)
         summary = ended(beginning, outcome, screened)
+        if scenario.proof is not None:
+            summary = replace(summary, proofs=count_proofs(outcome, scenario.proof.norm_bound))
         directory.write_summary(summary.as_json())
         has_ended = outcome.ending is Ending.FINISHED
         if has_ended:

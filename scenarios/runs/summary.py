@@ -18,6 +18,7 @@ from tclearn.ledger.storage.durability import read_regular
 from ..runtime.findings import Status
 from ..screening.result import Screening
 from .errors import ReportError
+from .norm_proofs import NormProofs
 
 RUNNING: Final = "running"
 """The status of a run that goes on, or was killed."""
@@ -130,6 +131,8 @@ class Summary:
     """Models accepted."""
     rejected: int | None = None
     """Rounds whose candidate was rejected or never came."""
+    proofs: NormProofs | None = None
+    """The norm proofs, if the scenario has them."""
     global_score: Score | None = None
     """On G."""
     global_loss: Loss | None = None

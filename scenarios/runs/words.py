@@ -8,6 +8,7 @@ from ..scenario.load import brings_code
 from ..scenario.scenario import Scenario
 from ..text.parts import Facts, Part, bold
 from ..text.words import percent, privacy_words, seconds
+from .norm_proofs import proof_rows
 from .summary import FAILED, RUNNING, Judged, Summary
 
 _ENDS = {
@@ -46,6 +47,8 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
     if facts.global_score is not None:
         score = f"{percent(facts.global_score.first)} -> {percent(facts.global_score.final)}"
         yield "models", f"{facts.accepted} accepted, {facts.rejected} rejected; score on G {score}"
+    if facts.proofs is not None:
+        yield from proof_rows(facts.proofs)
     if facts.screening is not None:
         told = f"{facts.screening.same_class:.1%} told the same as in clear"
         yield "screened", f"{facts.screening.patients} patients under encryption, {told}"

@@ -198,4 +198,4 @@ def test_a_scenario_without_the_later_keys_has_the_digest_that_it_had() -> None:
     from tclearn.scenarios.scenario.load import scenario_digest
 
     # As a3abdcc has them.
-    assert scenario_digest(load("quickstart")).hex()[:16] == "b5994344f7a2b857"
+    assert scenario_digest(load("quickstart", ["proof=none"])).hex()[:16] == "b5994344f7a2b857"

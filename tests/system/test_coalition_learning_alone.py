@@ -106,7 +106,7 @@ def test_learning_alone_is_what_a_whole_run_learns(seed: int) -> None:
 
 @pytest.mark.parametrize("name", ["quickstart", "one-stops-all"])
 def test_so_it_is_in_the_library(name: str) -> None:
-    check_equal(load(name, ["rounds=7", "signature=Ed25519"]))
+    check_equal(load(name, ["rounds=7", "signature=Ed25519", "proof=none"]))
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,8 @@ import pytest
 from tclearn.scenarios.errors import LeftOutWarning, ScenarioError
 from tclearn.scenarios.scenario.load import library, load, parse
 from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.scenarios.studies.plan import plan
+from tclearn.scenarios.studies.source import parse as parse_study
 
 NEEDS_ITS_HOSPITALS = {
     "scp-hierarchical": "unknown hospital 'aachen'",
@@ -150,3 +152,33 @@ def test_a_hospital_may_be_called_last() -> None:
     text = POSITIONS.replace("hospitals: 5", "hospitals: [last, hospital-1, hospital-2]")
     found, _ = loaded(text=text.replace("last-1, last-2", "last, hospital-1"))
     assert found.instances[-1] == "last/twin"
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "combination.declared_faulty=1",
+        "admission={}",
+        "privacy={level: hospital, epsilon: 8}",
+        "faults=[{kind: poison, hospital: last, attack: nan}]",
+    ],
+)
+def test_the_proofs_of_the_quickstart_give_way_to_an_edit(setting: str) -> None:
+    edited, (sentence,) = loaded("training.scheme=fedavg", setting, name="quickstart")
+    assert edited.proof is None
+    assert sentence.startswith(f"--set {setting[:9]}")
+    assert "leaves out the norm proofs" in sentence
+
+
+def test_other_proofs_are_removed_only_on_request() -> None:
+    assert loaded("training.scheme=fedavg", name="quickstart")[0].proof is not None
+    assert loaded("proof=none", name="norm-proof")[0].proof is None
+    for name, *asked in (["norm-proof"], ["quickstart", "proof.norm_bound=3"]):
+        with pytest.raises(ScenarioError, match="remove one of the two"):
+            loaded("training.scheme=fedavg", "admission={}", *asked, name=name)
+
+
+def test_a_study_of_learning_can_be_based_on_the_quickstart() -> None:
+    text = "study: x\nbase: quickstart\nfidelity: learning\nquestion: {kind: mean, of: test_score}"
+    (family,) = plan(parse_study(text, "x.yaml")).families
+    assert family.task.scenario.proof is None

@@ -1,5 +1,6 @@
-# Five hospitals take turns to train one model. From round 4 on, hospital-5 turns its update round
-# and enlarges it: the others measure the candidate on their own patients and refuse it.
+# Five hospitals take turns to train one model. Every update is signed with ML-DSA and carries a zero-knowledge
+# proof of its norm. From round 4 on, hospital-5 flips the sign of its update and enlarges it. That update is
+# within the bound, so its proof is valid; the others reject the model because it fails on the shared set G.
 scenario: quickstart
 description: Five hospitals train in turn; hospital-5 poisons its updates from round 4 on and is rejected.
 seed: 42
@@ -21,6 +22,9 @@ training:
   epochs: 5
   batch_size: 16
   learning_rate: 0.1
+
+proof:
+  norm_bound: 10         # ten times the longest honest update; `--set proof=none` runs without proofs
 
 validation:
   epsilon_global: 3 %    # what a candidate may lose on G, the set that all hospitals know

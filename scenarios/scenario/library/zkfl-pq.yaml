@@ -1,8 +1,8 @@
 # The experiment of ZKFL-PQ (arXiv 2603.03398) with its data, model, training and attacker, and with tclearn's
-# defences: messages sealed against quantum computers, every parameter hidden and its norm proven. From round
-# 4 on, hospital-4 hands in noise of N(0, 50^2). The sum does not open, a dispute names it from what it has
-# signed, and the others go on without it. `zkfl-pq-plain` is the same without a defence; the study
-# `zkfl-pq` sets both side by side over seeds and learning rates.
+# defences: ML-DSA signatures, hybrid post-quantum transport, every parameter masked, the norm proven. From round
+# 4 on, hospital-4 submits noise of N(0, 50^2). The masked sum cannot be recovered, a dispute convicts hospital-4
+# by its own signatures, and the others continue without it. `zkfl-pq-he` uses homomorphic encryption, as the
+# paper does; `zkfl-pq-plain` has no defence. `tclearn study zkfl-pq` compares all three with the paper.
 scenario: zkfl-pq
 description: "The attack of the ZKFL-PQ paper on masked and proven updates: the attacker is identified, accuracy holds."
 seed: 42
@@ -24,7 +24,7 @@ proof: {norm_bound: 5.0}
 
 protection: {transport: hybrid, aggregation: masking, trust: C}
 
-signature: Ed25519
+signature: ML-DSA-65
 
 faults:
   - {kind: poison, hospital: last-1, attack: gaussian, sigma: 50, from_round: 4, forges: true}
