@@ -21,6 +21,8 @@ from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X
 
 from ..encoding import Value, encode
 from ..errors import ChannelError
+from ..keys.providers.choice import liboqs_ml_kem
+from . import x_wing
 
 KEM_SEED_SIZE: Final = 32
 """Bytes that a key pair is made from."""
@@ -71,7 +73,9 @@ class KemPrivateKey:
     public_key: KemPublicKey
     """What messages are sealed to."""
     handle: Any = field(repr=False, compare=False)
-    """The library's key."""
+    """The key of `cryptography`."""
+    secret: bytes = field(repr=False, compare=False)
+    """X25519: the private key. X-Wing: the seed of ML-KEM-768, then the key of X25519."""
 
 
 def kem_key(suite: Suite, seed: bytes) -> KemPrivateKey:
@@ -84,12 +88,23 @@ def kem_key(suite: Suite, seed: bytes) -> KemPrivateKey:
         raise ChannelError(f"KEM seed: expected {KEM_SEED_SIZE} bytes, found {len(seed)}")
     if suite is Suite.CLASSICAL:
         key = X25519PrivateKey.from_private_bytes(seed)
-        return KemPrivateKey(KemPublicKey(suite, key.public_key().public_bytes_raw()), key)
-    expanded = hashlib.shake_256(seed).digest(_ML_KEM_SEED_SIZE + 32)
+        return KemPrivateKey(KemPublicKey(suite, key.public_key().public_bytes_raw()), key, seed)
+    return _hybrid_key(hashlib.shake_256(seed).digest(_ML_KEM_SEED_SIZE + 32))
+
+
+def x25519_part(key: KemPrivateKey) -> KemPrivateKey:
+    """Return what breaking X25519 yields of a private key: its ML-KEM part, if any, is a guess."""
+    if key.public_key.suite is Suite.CLASSICAL:
+        return key
+    return _hybrid_key(bytes(_ML_KEM_SEED_SIZE) + key.secret[_ML_KEM_SEED_SIZE:])
+
+
+def _hybrid_key(expanded: bytes) -> KemPrivateKey:
     lattice = MLKEM768PrivateKey.from_seed_bytes(expanded[:_ML_KEM_SEED_SIZE])
     curve = X25519PrivateKey.from_private_bytes(expanded[_ML_KEM_SEED_SIZE:])
     raw = lattice.public_key().public_bytes_raw() + curve.public_key().public_bytes_raw()
-    return KemPrivateKey(KemPublicKey(suite, raw), hpke.MLKEM768X25519PrivateKey(lattice, curve))
+    handle = hpke.MLKEM768X25519PrivateKey(lattice, curve)
+    return KemPrivateKey(KemPublicKey(Suite.HYBRID, raw), handle, expanded)
 
 
 def seal(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
@@ -104,7 +119,10 @@ def seal(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
         ChannelError: The key is none: of another length or suite, not reduced, of small order.
     """
     try:
-        return _library(key.suite).encrypt(data, _loaded(key), encode(info))
+        loaded = _loaded(key)
+        if key.suite is Suite.HYBRID and (kem := liboqs_ml_kem()) is not None:
+            return x_wing.encrypt(kem, key.raw, encode(info), data)
+        return _library(key.suite).encrypt(data, loaded, encode(info))
     except ValueError as error:
         raise ChannelError(f"expected a {key.suite} key to seal to: {error}") from None
 
@@ -117,6 +135,8 @@ def open_sealed(key: KemPrivateKey, info: Sequence[Value], sealed: bytes) -> byt
     """
     suite = key.public_key.suite
     try:
+        if suite is Suite.HYBRID and (kem := liboqs_ml_kem()) is not None:
+            return x_wing.decrypt(kem, key.secret, encode(info), sealed)
         return _library(suite).decrypt(sealed, key.handle, encode(info))
     except (InvalidTag, ValueError):
         raise ChannelError(

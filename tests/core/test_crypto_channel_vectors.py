@@ -11,11 +11,20 @@ import cryptography_vectors
 import pytest
 from cryptography.hazmat.bindings._rust import openssl
 from cryptography.hazmat.primitives import hpke
-from cryptography.hazmat.primitives.asymmetric.mlkem import MLKEM768PrivateKey
+from cryptography.hazmat.primitives.asymmetric.mlkem import MLKEM768PrivateKey, MLKEM768PublicKey
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
-from tclearn.crypto.channel import ChannelError, KemPublicKey, Suite, kem_key, open_sealed, seal
+from tclearn.crypto.channel import (
+    ChannelError,
+    KemPublicKey,
+    Suite,
+    kem_key,
+    open_sealed,
+    seal,
+    x_wing,
+)
 from tclearn.crypto.encoding import encode
+from tclearn.crypto.keys.providers.choice import liboqs_ml_kem
 from tclearn.crypto.keys.signature import providers
 from tests.places import ROOT, SHARED, needs
 
@@ -119,15 +128,29 @@ def decapsulated(vector: dict[str, str]) -> bytes:
     return key.decapsulate(bytes.fromhex(vector["c"]))
 
 
-@pytest.mark.skipif(not LIBOQS.available, reason=LIBOQS.reason or "liboqs is there")
-def test_liboqs_and_openssl_open_what_the_other_encapsulates() -> None:
-    import oqs
+class OpensslKem:
+    def encapsulate(self, public_key):
+        return MLKEM768PublicKey.from_public_bytes(public_key).encapsulate()[::-1]
 
-    seed = bytes(range(64))
-    key, other = MLKEM768PrivateKey.from_seed_bytes(seed), oqs.KeyEncapsulation("ML-KEM-768")
-    raw = key.public_key().public_bytes_raw()
-    assert other.generate_keypair_seed(seed) == raw
-    encapsulated, secret = other.encap_secret(raw)
-    assert key.decapsulate(encapsulated) == secret
-    secret, encapsulated = key.public_key().encapsulate()
-    assert other.decap_secret(encapsulated) == secret
+    def decapsulate(self, seed, ciphertext):
+        return MLKEM768PrivateKey.from_seed_bytes(seed).decapsulate(ciphertext)
+
+
+def test_our_hpke_and_that_of_cryptography_decrypt_each_other(monkeypatch) -> None:
+    monkeypatch.setenv("TCLEARN_SIGNATURES", "openssl")
+    key, info = kem_key(Suite.HYBRID, bytes(32)), ["tclearn/test/v1"]
+    ours = x_wing.encrypt(OpensslKem(), key.public_key.raw, encode(info), b"ours")
+    assert open_sealed(key, info, ours) == b"ours"
+    theirs = seal(key.public_key, info, b"theirs")
+    assert x_wing.decrypt(OpensslKem(), key.secret, encode(info), theirs) == b"theirs"
+
+
+@pytest.mark.skipif(not LIBOQS.available, reason=LIBOQS.reason or "liboqs is there")
+@pytest.mark.parametrize(("sender", "receiver"), [("liboqs", "openssl"), ("openssl", "liboqs")])
+def test_liboqs_and_openssl_decrypt_each_other(sender, receiver, monkeypatch) -> None:
+    key, info = kem_key(Suite.HYBRID, bytes(32)), ["tclearn/test/v1"]
+    monkeypatch.setenv("TCLEARN_SIGNATURES", sender)
+    assert (liboqs_ml_kem() is not None) == (sender == "liboqs")
+    sealed = seal(key.public_key, info, b"secret")
+    monkeypatch.setenv("TCLEARN_SIGNATURES", receiver)
+    assert open_sealed(key, info, sealed) == b"secret"

@@ -1,9 +1,9 @@
 """Which library signs and verifies: the only reader of the environment in ``crypto``.
 
 ``TCLEARN_SIGNATURES`` is ``auto`` (liboqs where it is found, else openssl; the default), ``liboqs``
-or ``openssl``. It chooses for ML-DSA; Ed25519 is always libsodium's. ``OQS_INSTALL_PATH`` is
-liboqs-python's own: the folder of an installation of liboqs, ``~/_oqs`` where it is not set. An
-empty variable is one that is not set.
+or ``openssl``. It chooses for ML-DSA and for the ML-KEM of channels; Ed25519 is always libsodium's.
+``OQS_INSTALL_PATH`` is liboqs-python's own: the folder of an installation of liboqs, ``~/_oqs``
+where it is not set. An empty variable is one that is not set.
 """
 
 import os
@@ -14,7 +14,7 @@ from typing import Final
 
 from ...errors import ProviderError
 from ..algorithm import ML_DSA, Algorithm
-from .interface import Provider
+from .interface import MlKem, Provider
 
 VARIABLE: Final = "TCLEARN_SIGNATURES"
 """The environment variable that chooses the provider of ML-DSA."""
@@ -68,6 +68,14 @@ def choose(algorithm: Algorithm, name: str | None = None) -> Provider:
         else:
             reasons.append(f"{candidate} ({provider.version}) does not do {algorithm}")
     raise ProviderError("; ".join(reasons))
+
+
+def liboqs_ml_kem() -> MlKem | None:
+    """Return the ML-KEM of liboqs if that library is chosen and has one; else OpenSSL's is used."""
+    from .liboqs import Liboqs
+
+    provider = _load("liboqs") if "liboqs" in _candidates(Algorithm.ML_DSA_65) else None
+    return provider.ml_kem if isinstance(provider, Liboqs) else None
 
 
 def providers() -> tuple[ProviderStatus, ...]:
