@@ -13,7 +13,8 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hpke
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA65PrivateKey
-from cryptography.hazmat.primitives.asymmetric.mlkem import MLKEM768PrivateKey
+from cryptography.hazmat.primitives.asymmetric.mlkem import MLKEM768PrivateKey, MLKEM768PublicKey
+from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
@@ -32,14 +33,14 @@ class Suite(StrEnum):
     """What all six steps use, beside AES-256-GCM and SHA-256."""
 
     CLASSICAL = "classical"
-    """ECDSA and HPKE, both over P-256."""
+    """ECDSA over P-256, and HPKE with X25519."""
     POST_QUANTUM = "post-quantum"
     """ML-DSA-65, and HPKE with ML-KEM-768."""
 
     @property
     def kem(self) -> hpke.KEM:
         """The library's name of what seals session keys."""
-        return hpke.KEM.P256 if self is Suite.CLASSICAL else hpke.KEM.MLKEM768
+        return hpke.KEM.X25519 if self is Suite.CLASSICAL else hpke.KEM.MLKEM768
 
     def signing_key(self, seed: bytes) -> Any:
         """The key that signs, from 32 secret bytes."""
@@ -50,7 +51,7 @@ class Suite(StrEnum):
         """The key that opens session keys, from 32 secret bytes."""
         secret = digest("tclearn/six-steps-seal/v1", seed)
         if self is Suite.CLASSICAL:
-            return _on_curve(secret)
+            return X25519PrivateKey.from_private_bytes(secret)
         return MLKEM768PrivateKey.from_seed_bytes(secret + digest("tclearn/z/v1", seed))
 
     def sign(self, key: Any, data: bytes) -> bytes:
@@ -158,6 +159,7 @@ def _certificate(
     *,
     authority: bool,
 ) -> bytes:
+    issuer_id = x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer[1].public_key())
     builder = (
         x509.CertificateBuilder()
         .subject_name(_name(name))
@@ -167,9 +169,29 @@ def _certificate(
         .not_valid_before(now)
         .not_valid_after(now + VALIDITY)
         .add_extension(x509.BasicConstraints(ca=authority, path_length=None), critical=True)
+        .add_extension(_key_usage(public_key, authority=authority), critical=True)
+        .add_extension(x509.SubjectKeyIdentifier.from_public_key(public_key), critical=False)
+        .add_extension(issuer_id, critical=False)
     )
     hashed = SHA256() if suite is Suite.CLASSICAL else None  # ML-DSA hashes by itself
     return builder.sign(issuer[1], hashed).public_bytes(Encoding.DER)
+
+
+def _key_usage(public_key: Any, *, authority: bool) -> x509.KeyUsage:
+    """The one thing that a key is for (RFC 5280, section 4.2.1.3)."""
+    agrees = isinstance(public_key, X25519PublicKey)
+    encapsulates = isinstance(public_key, MLKEM768PublicKey)
+    return x509.KeyUsage(
+        digital_signature=not (authority or agrees or encapsulates),
+        content_commitment=False,
+        key_encipherment=encapsulates,
+        data_encipherment=False,
+        key_agreement=agrees,
+        key_cert_sign=authority,
+        crl_sign=False,
+        encipher_only=False,
+        decipher_only=False,
+    )
 
 
 def _name(name: str) -> x509.Name:

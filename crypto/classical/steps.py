@@ -115,6 +115,8 @@ def receive(
         StepError: Anything was altered, moved, repeated or left out, or is somebody else's.
     """
     source, count = delivery.source, len(delivery.batches)
+    if not count:  # the count is signed with each batch, so an empty delivery is signed by nobody
+        raise StepError(f"delivery of {source}: expected at least one batch, found none")
     try:
         info = encode([_KEY_LABEL, run, source])
         cipher = AESGCM(_hpke(suite).decrypt(delivery.wrapped_key, learner_key, info))

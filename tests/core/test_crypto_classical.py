@@ -148,3 +148,8 @@ def test_a_model_that_the_learner_did_not_sign_is_refused(cast: Cast) -> None:
         check_model(cast.suite, sha256(b"another run"), good, key)
     with pytest.raises(StepError, match="signed by the learner"):
         check_model(cast.suite, RUN, good, cast.source.key.public_key())
+
+
+def test_a_delivery_that_lost_all_its_batches_is_refused(cast: Cast) -> None:
+    with pytest.raises(StepError, match="at least one batch"):
+        received(cast, replace(sent(cast), batches=()))
