@@ -23,14 +23,13 @@ def revealed(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:
     bias, weight = weights["layers.00.bias"], weights["layers.00.weight"]
     changed = bias.abs() > 1e-12
     found: torch.Tensor = weight[changed] / bias[changed, None]
-    return found
+    return found[found.isfinite().all(1)]
 
 
 def likeness(spec: ModelSpec, seen: torch.Tensor, samples: Samples) -> torch.Tensor:
     """Return for each patient the greatest correlation with anything that was seen, float32[n].
 
-    Set it beside that with the mean of other patients, which everybody knows: where all are alike,
-    any of them is like all.
+    Compare it with `class_likeness`: patients of one class resemble each other anyway.
 
     Args:
         spec: The model.
@@ -42,3 +41,24 @@ def likeness(spec: ModelSpec, seen: torch.Tensor, samples: Samples) -> torch.Ten
     rows, own = (each / each.norm(dim=1, keepdim=True).clamp(min=1e-12) for each in (rows, own))
     nearest: torch.Tensor = (own @ rows.T).max(1).values
     return nearest
+
+
+def class_likeness(spec: ModelSpec, public: Samples, samples: Samples) -> torch.Tensor:
+    """Return each patient's correlation with the mean of its class in a public set, float32[n].
+
+    For a class that the public set lacks, the mean of the whole set is taken.
+    """
+    features, labels = as_tensors(spec, public)
+    found = likeness(spec, features.mean(0, keepdim=True), samples)
+    for label in set(public.labels.tolist()):
+        mean = features[labels == label].mean(0, keepdim=True)
+        is_of_class = torch.tensor(samples.labels == label)
+        found = torch.where(is_of_class, likeness(spec, mean, samples), found)
+    return found
+
+
+def mean_interval(values: torch.Tensor) -> tuple[float, float, float]:
+    """Return a mean over patients and its 95 % confidence interval (normal approximation)."""
+    mean = float(values.mean())
+    margin = 1.96 * float(values.std()) / len(values) ** 0.5 if len(values) > 1 else 2.0
+    return mean, mean - margin, mean + margin
