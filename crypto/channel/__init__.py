@@ -14,7 +14,7 @@ from ..errors import ChannelError
 from .broadcast import COPY_OVERHEAD, open_broadcast, seal_for_all
 from .handshake import Link, PendingSession, SessionKeys, accept, answer, offer
 from .records import Channel, Receiver, Sender
-from .suites import KemPrivateKey, KemPublicKey, Suite, kem_key, open_sealed, seal
+from .suites import KemPrivateKey, KemPublicKey, Suite, kem_key, open_sealed, seal, x25519_part
 
 __all__ = [
     "COPY_OVERHEAD",
@@ -36,4 +36,5 @@ __all__ = [
     "open_sealed",
     "seal",
     "seal_for_all",
+    "x25519_part",
 ]

@@ -7,4 +7,4 @@ negacyclic   products of polynomials, for `threshold`
 seal         the only importer of TenSEAL
 """
 
-__all__ = ["bfv", "ckks", "threshold"]
+__all__ = ["bfv", "ckks", "key_recovery", "negacyclic", "threshold"]

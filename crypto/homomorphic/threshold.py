@@ -25,6 +25,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ..digest import Digest, digest, sha256
 from ..encoding import Value
@@ -231,15 +232,21 @@ def partial_decryption(
     return np.stack(parts, axis=1)
 
 
+def phase(total: Ints, partials: Sequence[Ints]) -> NDArray[np.float64]:
+    """Return (c_0 + sum h_k) / q up to whole numbers, float64[ciphertexts, 8192]."""
+    fraction = np.zeros((len(total), DEGREE))
+    for row, q in enumerate(primes()):
+        residues = (total[:, 0, row] + sum(part[:, row] for part in partials)) % q
+        fraction += times(residues, pow(modulus() // q, -1, q), q) / q
+    return fraction
+
+
 def open_sum(total: Ints, partials: Sequence[Ints], packing: Packing, value_count: int) -> Ints:
     """Return the integers of a sum, int64[value_count].
 
     Whether they are the sum is not seen here: a false or missing part gives random numbers.
     """
-    fraction = np.zeros((len(total), DEGREE))
-    for row, q in enumerate(primes()):
-        phase = (total[:, 0, row] + sum(part[:, row] for part in partials)) % q
-        fraction += times(phase, pow(modulus() // q, -1, q), q) / q
+    fraction = phase(total, partials)
     whole = packing.modulus
     found = np.rint(fraction * whole).astype(np.int64) % whole  # exact to 2^-9: 2^-2 is enough
     return packing.unpack(np.where(found > whole // 2, found - whole, found), value_count)

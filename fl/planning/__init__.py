@@ -1,3 +1,3 @@
 """Planning of treatments: patients, an environment, and policies that learn from what follows."""
 
-__all__ = ["dosing", "patients", "policy"]
+__all__ = ["dosing", "patients", "policy", "yardsticks"]

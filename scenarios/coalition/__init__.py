@@ -21,5 +21,6 @@ __all__ = [
     "on_test",
     "outcome",
     "run",
+    "sums",
     "wire",
 ]

@@ -16,7 +16,7 @@ from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.hiding.key_exchange import KeyCard, KeyExchange, agreed_keys, next_secret
 from tclearn.ledger.hiding.keys import EpochKeys
 
-from .wiretap import Content
+from ..runs.wiretap import Content
 
 
 def read_card(content: Content) -> KeyCard:

@@ -20,6 +20,7 @@ from dataclasses import replace
 from typing import Final, cast
 
 import numpy as np
+import torch
 
 from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.homomorphic.threshold import open_sum, partial_decryption
@@ -27,16 +28,19 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import added, payload_count, rebuilt, shares_in, unmasked
 from tclearn.crypto.masking.field import Words, negated
 from tclearn.crypto.norm_proof import check_sum, decode_payload
-from tclearn.fl.update import update_digest_of
+from tclearn.crypto.norm_proof.commitment import collect
+from tclearn.fl.errors import FlError
+from tclearn.fl.model import ModelSpec, flatten, from_bytes, parameter_count
+from tclearn.fl.update import delta_from_bytes, update_digest_of
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.collection import decode_pledge
 from tclearn.ledger.format.norm import decode_proof_file, params_of
 from tclearn.ledger.hiding.collecting import packet_of
 
 from ..coalition.wire.joint_key import packing_of
+from ..runs.wiretap import Content
 from .epoch_keys import HeldEpoch, held_epochs
 from .overheard import Name, Overheard, Payload, parts_of
-from .wiretap import Content
 
 _OWN: Final = 0
 """The number of an author's own seed among those that it shares."""
@@ -75,6 +79,23 @@ class Knowledge(Overheard):
                 self._keep_sum(names, found)
         for names, total in self._totals:
             self._keep_sum(names, self._payload_of(total))
+
+    def changes(self, spec: ModelSpec) -> Iterator[tuple[frozenset[NodeId], torch.Tensor]]:
+        """Yield each change of the model that it knows, up to a factor, with the authors.
+
+        These are single updates, sums less the updates that it knows, and differences of models.
+        """
+        for name, delta in self._deltas.items():
+            with suppress(FlError):
+                yield frozenset([name[1]]), delta_from_bytes(spec, delta)
+        singles = {frozenset([name]): payload for name, payload in self._payloads.items()}
+        for names, payload in (self._remainders | singles).items():
+            values = torch.tensor(collect(params_of(self._rule), payload), dtype=torch.float32)
+            yield frozenset(name[1] for name in names), values[: parameter_count(spec)]
+        for models, authors in self._steps.items():
+            with suppress(KeyError, FlError):  # its base is unknown, or it is no model of this run
+                base, model = (flatten(from_bytes(spec, self._files[each])) for each in models)
+                yield authors, model - base
 
     def _payload_of(self, payload: bytes) -> Payload | None:
         with suppress(ProofError):
@@ -183,6 +204,7 @@ class Knowledge(Overheard):
             return
         self.sums.add(frozenset(names))
         known = [self._payloads[name] for name in names if name in self._payloads]
+        self._remainders[frozenset(names).difference(self._payloads)] = total - sum(known)
         if len(known) == len(names) - 1:
             (unknown,) = (name for name in names if name not in self._payloads)
             self._keep(unknown, total - np.sum(known, axis=0))

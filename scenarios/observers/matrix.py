@@ -16,13 +16,14 @@ from ..replay.report import Progress, ReplayReport, Tally
 from ..replay.rerun import compare_replicas, replayed
 from ..runs.inputs import Inputs
 from ..runs.summary import stated_by
+from ..runs.wiretap import Content, Wiretap, readable
 from ..runtime.directory import RunDirectory
 from ..runtime.findings import WHOLE
 from ..scenario.faults import hospital_of
 from ..scenario.scenario import Scenario
 from .knowledge import Knowledge
 from .on_disk import epochs_of, members_of, recorded
-from .wiretap import Content, Wiretap, readable
+from .patients import Reconstruction, check_invertible, reconstruct
 from .years import DEFAULT, KEYS_SUITE, NAMES, Algorithm, Years, opens, steps
 
 TOGETHER_MAX: Final = 8
@@ -45,6 +46,8 @@ class Seen:
     """Models after the first."""
     read_ppm: int
     """Bytes on the wire that it can read, in millionths of all."""
+    reconstruction: Reconstruction | None = None
+    """How near gradient inversion brings it to patients, if asked for and if it has anything."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +63,12 @@ class Matrix:
 
 
 def observe(
-    run: Path, progress: Progress, data: Path | None = None, years: Years = DEFAULT
+    run: Path,
+    progress: Progress,
+    data: Path | None = None,
+    years: Years = DEFAULT,
+    *,
+    patients: bool = False,
 ) -> tuple[Matrix | None, ReplayReport]:
     """Do a run again, listen to all of it, and let observers open what they can.
 
@@ -69,6 +77,7 @@ def observe(
         progress: Called with what is being done, how far it is, and how far it goes.
         data: The data that the run learned from, if they are not where they were.
         years: When which algorithm is broken.
+        patients: Whether observers try to reconstruct patients.
 
     Returns:
         Who sees what, if the run can be done again; and whether that was the recorded run.
@@ -83,11 +92,13 @@ def observe(
     inputs = None if group is None else inputs_of(run, group, tally, data, alone=True)
     if group is None or inputs is None:
         return None, tally.report()
+    if patients:
+        check_invertible(inputs)
     tap = tap_of(inputs)
     with replayed(inputs, progress, follower=tap) as (again, outcome):
         whole = outcome.stopped_by is None and stated_by(run).status in WHOLE
         compare_replicas(run, group.replicas, again, inputs, tally, whole=whole)
-        matrix = matrix_of(tap, inputs, again, years)
+        matrix = matrix_of(tap, inputs, again, years, patients=patients)
     return matrix, tally.report()
 
 
@@ -104,7 +115,12 @@ def _suite(scenario: Scenario) -> Suite | None:
 
 
 def matrix_of(
-    tap: Wiretap, inputs: Inputs, directory: RunDirectory, years: Years = DEFAULT
+    tap: Wiretap,
+    inputs: Inputs,
+    directory: RunDirectory,
+    years: Years = DEFAULT,
+    *,
+    patients: bool = False,
 ) -> Matrix:
     """Return what observers open of recorded traffic, and of the files of the run."""
     coalition = inputs.coalition
@@ -117,7 +133,15 @@ def matrix_of(
     def row(name: str, known: Knowledge, read_ppm: int = 0) -> Seen:
         others = {each for each in all_of_them.handed_in if each[1] not in known.own}
         opened = len(known.updates & others)
-        return Seen(name, opened, len(others), len(known.sums), len(known.models), read_ppm)
+        return Seen(
+            observer=name,
+            updates=opened,
+            updates_of=len(others),
+            sums=len(known.sums),
+            models=len(known.models),
+            read_ppm=read_ppm,
+            reconstruction=reconstruct(known, inputs) if patients else None,
+        )
 
     rows = [
         row(name, *_knowledge(tap, known, session))

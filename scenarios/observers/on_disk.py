@@ -13,8 +13,8 @@ from tclearn.ledger.storage.blobs import BlobStore
 
 from ..coalition.wire.messages import Draft
 from ..runs.walk import Step, walk
+from ..runs.wiretap import Content, on_the_wire
 from ..runtime.directory import RunDirectory
-from .wiretap import Content, on_the_wire
 
 
 def recorded(directory: RunDirectory, instance: str) -> Iterator[Content]:

@@ -24,9 +24,9 @@ from tclearn.ledger.hiding.key_exchange import KeyCard
 
 from ..coalition.founding import Coalition
 from ..coalition.wire.joint_key import packing_of
+from ..runs.wiretap import KIND, Content, on_the_wire
 from .epoch_keys import read_card
 from .on_disk import draft_of
-from .wiretap import KIND, Content, on_the_wire
 
 Name: TypeAlias = tuple[int, NodeId, Digest]
 """An update: slot, author, and what its entry says of it: who has two faces hands in two."""
@@ -87,6 +87,8 @@ class Overheard:
         self._counted: dict[int, Sequence[Name]] = {}
         self._totals: list[tuple[Sequence[Name], bytes]] = []
         self._payloads: dict[Name, Payload] = {}
+        self._remainders: dict[frozenset[Name], Payload] = {}
+        self._steps: dict[tuple[Digest, Digest], frozenset[NodeId]] = {}
 
     def take(self, part: Content) -> None:
         """Take in a part of a message."""
@@ -193,6 +195,9 @@ class Overheard:
             return
         self.models.add(tensors)
         self._files[tensors] = file
+        entries = cast("list[Content]", candidate["updates"])
+        authors = frozenset(cast(NodeId, each["author"]) for each in entries)
+        self._steps[cast(Digest, candidate["base"]), tensors] = authors
         if candidate["scheme"] == "sequential" and candidate["base"] in self._files:
             # The update is the difference of the two, but for rounding, which changes its digest.
             self.updates.update(self._counted.get(slot, ()))

@@ -13,6 +13,7 @@ __all__ = [
     "inputs",
     "metrics",
     "models",
+    "norm_proofs",
     "recorded",
     "results",
     "resuming",
@@ -20,6 +21,7 @@ __all__ = [
     "screening",
     "summary",
     "walk",
+    "wiretap",
     "words",
 ]
 

@@ -35,6 +35,7 @@ from ..scenario.scenario import Scenario
 from ..text.shell import command_line
 from . import RUNS_FOLDER
 from .anchoring import keep_anchor
+from .dosing import dosing_yardsticks
 from .norm_proofs import count_proofs
 from .recorded import packed
 from .results import RunResult
@@ -196,14 +197,18 @@ def _carried_out(
     """Play a run, or the rest of one, and write down what came out."""
     from ..coalition.run import simulate
     from .metrics import write_tables
+    from .wire_meter import meter_for
 
     with _failure_recorded(directory, beginning):
-        outcome = simulate(scenario, coalition, directory, progress, stop.signal, barrier=barrier)
+        meter = meter_for(scenario, coalition)
+        outcome = simulate(
+            scenario, coalition, directory, progress, stop.signal, follower=meter, barrier=barrier
+        )
         write_tables(outcome, directory.metrics)
         screened = _screened(scenario, coalition, outcome)
         summary = ended(beginning, outcome, screened)
-        if scenario.proof is not None:
-            summary = replace(summary, proofs=count_proofs(outcome, scenario.proof.norm_bound))
+        summary = _with_measurements(summary, scenario, coalition, outcome)
+        summary = replace(summary, wire=None if meter is None else meter.counted)
         directory.write_summary(summary.as_json())
         has_ended = outcome.ending is Ending.FINISHED
         if has_ended:
@@ -211,6 +216,23 @@ def _carried_out(
     anchor = keep_anchor(directory.path, summary) if has_ended else None
     known = directory.path, summary.as_json(), summary
     return RunResult(*known, stopped_by=outcome.stopped_by, anchor=anchor)
+
+
+def _with_measurements(
+    summary: Summary, scenario: Scenario, coalition: "Coalition", outcome: "Outcome"
+) -> Summary:
+    """Add what only runs with proofs, a dosing policy or a joint key measure."""
+    from .joint_key_cheats import try_cheats
+
+    norm = coalition.plan.norm
+    if norm is not None:
+        summary = replace(summary, proofs=count_proofs(outcome, norm.quantizer.clip))
+    if scenario.validation.score == "return" and summary.test_recalls:
+        summary = replace(summary, dosing=dosing_yardsticks(coalition.cohort, summary.test_recalls))
+    joint = scenario.protection is not None and scenario.protection.aggregation == "he-threshold"
+    if joint and norm is not None and outcome.stopped_by is None:
+        summary = replace(summary, cheats=try_cheats(coalition, norm))
+    return summary
 
 
 def _screened(scenario: Scenario, coalition: "Coalition", outcome: "Outcome") -> "Screening | None":

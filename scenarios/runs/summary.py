@@ -17,6 +17,7 @@ from tclearn.ledger.storage.durability import read_regular
 
 from ..runtime.findings import Status
 from ..screening.result import Screening
+from .dosing import DosingYardsticks
 from .errors import ReportError
 from .norm_proofs import NormProofs
 
@@ -97,6 +98,30 @@ class GivenAway:
     """By hospital."""
 
 
+@dataclass(frozen=True, slots=True)
+class WireBytes:
+    """The messages of a run as they were encrypted, in bytes; after a resumption, since then."""
+
+    sent: int
+    """All of them."""
+    readable: int
+    """Those that an outsider can decode."""
+    readable_later: int
+    """Those that it can decrypt once X25519 is broken."""
+
+
+@dataclass(frozen=True, slots=True)
+class Cheats:
+    """What one malicious member achieved against a joint key, in a round after the run."""
+
+    honest_updates: int
+    """Updates of the other hospitals in that round."""
+    decrypted_updates: int
+    """Those that it decrypted exactly, with the key that a malformed ciphertext revealed."""
+    round_lost: bool
+    """Whether encrypting another update than the proven one left the round without a model."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Summary:
     """One run. What it does not say is None: a run that goes on does not know how it ends."""
@@ -163,6 +188,12 @@ class Summary:
     """Core hash of the last block, at the first hospital that is correct."""
     screening: Screening | None = None
     """How screening the test set went, where the scenario asks for it."""
+    dosing: DosingYardsticks | None = None
+    """What a dosing policy is compared with."""
+    wire: WireBytes | None = None
+    """What an outsider reads, if the transport is encrypted."""
+    cheats: Cheats | None = None
+    """The cheats that a joint key cannot stop, if the run has one."""
     resumed_at: tuple[int, ...] | None = None
     """Heights from which it went on after it had been stopped."""
 

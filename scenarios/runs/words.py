@@ -7,9 +7,10 @@ from ..runtime.findings import Ending
 from ..scenario.load import brings_code
 from ..scenario.scenario import Scenario
 from ..text.parts import Facts, Part, bold
-from ..text.words import percent, privacy_words, seconds
+from ..text.words import percent, privacy_words, seconds, size
+from .dosing import dosing_rows
 from .norm_proofs import proof_rows
-from .summary import FAILED, RUNNING, Judged, Summary
+from .summary import FAILED, RUNNING, Cheats, Judged, Summary
 
 _ENDS = {
     RUNNING: "running, or killed",
@@ -52,11 +53,14 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
     if facts.screening is not None:
         told = f"{facts.screening.same_class:.1%} told the same as in clear"
         yield "screened", f"{facts.screening.patients} patients under encryption, {told}"
+        yield from facts.screening.diagnoses.rows() if facts.screening.diagnoses else ()
     if facts.test_score is not None:
         coalition, *others = (percent(facts.test_score.get(each)) for each in _LEARNERS)
         classes = (f"{name} {percent(part)}" for name, part in (facts.test_recalls or {}).items())
         yield "on T", f"{coalition} ({', '.join(classes)})"
         yield "without", "G alone {}, each hospital alone {}, all data pooled {}".format(*others)
+    if facts.dosing is not None:
+        yield from dosing_rows(facts.dosing)
     for faulty, part in (facts.certified or {}).items():
         whoever = "1 hospital" if faulty == "1" else f"{faulty} hospitals"
         yield "certified", f"{percent(part)} on T, whatever {whoever} handed in last"
@@ -65,8 +69,36 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
         yield "privacy", privacy_words(given.level, given.delta, given.epsilon)
     if facts.trigger_success is not None:
         yield "backdoor", f"obeyed by {percent(facts.trigger_success)} on T"
+    if facts.wire is not None:
+        now, later = size(facts.wire.readable), size(facts.wire.readable_later)
+        read = f"an outsider reads {now} today, {later} once X25519 is broken"
+        yield "transport", f"{size(facts.wire.sent)} encrypted; {read}"
+    if facts.cheats is not None:
+        yield from cheat_rows(facts.cheats)
     if facts.simulated_us is not None:
         yield "simulated", f"{seconds(facts.simulated_us)}, {facts.trace_events} events"
+
+
+def secrecy_limit(scenario: Scenario) -> str | None:
+    """Against whom homomorphic encryption holds; None if the scenario has none."""
+    if scenario.protection is None or not scenario.protection.encrypts:
+        return None
+    return (
+        "Encrypted updates are hidden from outsiders and from members that follow the protocol, "
+        "not from a malicious member: nothing proves that a ciphertext is well formed or holds the "
+        "proven update."
+    )
+
+
+def cheat_rows(cheats: Cheats) -> Iterator[tuple[str, str]]:
+    """What one malicious member achieved after the run, each cheat under its name."""
+    opened = f"{cheats.decrypted_updates} of {cheats.honest_updates} honest updates"
+    yield (
+        "cheat 1",
+        f"tried after the run: a member's malformed ciphertext lets it decrypt {opened}",
+    )
+    effect = "costs the round" if cheats.round_lost else "has no effect"
+    yield "cheat 2", f"tried after the run: encrypting another update than the proven one {effect}"
 
 
 def repeating(name: str, scenario: Scenario, settings: Iterable[str]) -> list[str]:

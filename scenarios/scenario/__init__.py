@@ -16,6 +16,7 @@ __all__ = [
     "network",
     "network_files",
     "notices",
+    "optional_proofs",
     "own_code",
     "own_names",
     "own_objects",

@@ -28,6 +28,31 @@ class Costs:
 
 
 @dataclass(frozen=True, slots=True)
+class Diagnoses:
+    """The decrypted results against the truth; the second class of the data counts as ill."""
+
+    ill: int
+    """Screened patients who are ill."""
+    missed: int
+    """Those of them who were classified as healthy."""
+    healthy: int
+    """Screened patients who are healthy."""
+    false_alarms: int
+    """Those of them who were classified as ill."""
+
+    def rows(self) -> tuple[tuple[str, str], ...]:
+        """Sensitivity and specificity in words, each under its name."""
+        return (
+            ("sensitivity", _rate(self.missed, self.ill, "ill patients missed")),
+            ("specificity", _rate(self.false_alarms, self.healthy, "healthy patients called ill")),
+        )
+
+
+def _rate(wrong: int, count: int, what: str) -> str:
+    return f"{1 - wrong / count:.1%}: {wrong} of {count} {what}" if count else "-"
+
+
+@dataclass(frozen=True, slots=True)
 class Screening:
     """What came out."""
 
@@ -47,6 +72,8 @@ class Screening:
     """Of one patient."""
     sees: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """What each role can read of the first patient, by trying."""
+    diagnoses: Diagnoses | None = None
+    """How often the result was wrong; None in runs of versions that did not count it."""
 
     def as_json(self) -> dict[str, Any]:
         """Return it as JSON has it."""

@@ -34,7 +34,7 @@ from tclearn.fl.screening.scorer import Scorer, scorer_of, scores, with_one
 
 from ..errors import ScenarioError
 from ..scenario.streams import stream
-from .result import Costs, Screening
+from .result import Costs, Diagnoses, Screening
 
 
 def screen_test_set(
@@ -103,6 +103,16 @@ def screen_cohort(
         worst_error=float(np.abs(encrypted - clear).max()),
         costs=costs,
         sees=sees,
+        diagnoses=_diagnoses(encrypted > 0, patients.labels == 1),
+    )
+
+
+def _diagnoses(called_ill: NDArray[np.bool_], ill: NDArray[np.bool_]) -> Diagnoses:
+    return Diagnoses(
+        ill=int(ill.sum()),
+        missed=int((ill & ~called_ill).sum()),
+        healthy=int((~ill).sum()),
+        false_alarms=int((~ill & called_ill).sum()),
     )
 
 

@@ -23,10 +23,10 @@ from tclearn.scenarios.errors import ScenarioError
 from tclearn.scenarios.observers.epoch_keys import held_epochs, read_card
 from tclearn.scenarios.observers.matrix import Matrix, matrix_of, tap_of
 from tclearn.scenarios.observers.overheard import parts_of
-from tclearn.scenarios.observers.wiretap import KIND, Wiretap, readable
 from tclearn.scenarios.observers.years import DEFAULT, Algorithm, Years, read_years, steps
 from tclearn.scenarios.replay.rerun import replayed
 from tclearn.scenarios.runs.inputs import Inputs
+from tclearn.scenarios.runs.wiretap import KIND, Wiretap, readable
 from tclearn.scenarios.scenario.load import parse
 from tclearn.scenarios.scenario.scenario import Scenario
 from tests.system.engine import MADE_BY, SMALL

@@ -24,6 +24,7 @@ from tclearn.crypto.channel import (
     offer,
     open_broadcast,
     seal_for_all,
+    x25519_part,
 )
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value, decode, encode
@@ -94,6 +95,7 @@ class Wiretap:
         self.exchanges: dict[tuple[str, str], Exchange] = {}
         """By the two instances, sorted."""
         self._seed, self._chain, self._keys, self._suite = seed, chain, keys, suite
+        self._sent_count = 0
         self._sessions: dict[tuple[str, str], SessionKeys] = {}
         self._senders: dict[tuple[str, str], Sender] = {}
 
@@ -111,9 +113,14 @@ class Wiretap:
         records: tuple[bytes, ...] = ()
         if self._suite is not None:
             senders = [self._sender(sender, receiver) for receiver in receivers]
-            key = self._secret("message", len(self.frames))
+            key = self._secret("message", self._sent_count)
             body, records = seal_for_all(senders, _MESSAGE, body, key)
-        self.frames.append(Frame(sender, receivers, body, records))
+        self._sent_count += 1
+        self.record(Frame(sender, receivers, body, records))
+
+    def record(self, frame: Frame) -> None:
+        """Keep a frame."""
+        self.frames.append(frame)
 
     def session_of(self, one: str, other: str) -> SessionKeys:
         """The keys that two instances have for each other."""
@@ -122,11 +129,15 @@ class Wiretap:
             self._sessions[pair] = self._shake_hands(*pair)
         return self._sessions[pair]
 
-    def broken_session(self, exchange: Exchange) -> SessionKeys:
-        """The same keys from the recorded handshake, for whoever has its fresh KEM key."""
+    def broken_session(self, exchange: Exchange, *, x25519_only: bool = False) -> SessionKeys:
+        """The same keys from the recorded handshake, for an attacker who breaks its fresh KEM key.
+
+        Raises:
+            ChannelError: The attacker breaks X25519 only, and that is not enough.
+        """
         link = exchange.link
         key = kem_key(link.suite, self._secret("offer", link.low, link.high))
-        pending = PendingSession(link, exchange.offered, key)
+        pending = PendingSession(link, exchange.offered, x25519_part(key) if x25519_only else key)
         return accept(pending, exchange.answered, self._key(link.high).public_key)
 
     def _shake_hands(self, low: str, high: str) -> SessionKeys:

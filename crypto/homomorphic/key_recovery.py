@@ -1,0 +1,33 @@
+"""The attack that a joint key does not withstand: a malformed ciphertext in a sum reveals the key.
+
+Decryption yields c_0 + c_1 s. An author who adds a constant K to its c_1 adds K s to that. With n
+members the coefficients of s lie in -n..n, so K = q / (2n + 1) puts them into the leading digit,
+above any sum that is small compared with the plaintext modulus.
+"""
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from .bfv import modulus, primes
+from .negacyclic import Ints
+from .threshold import KeyShare, phase
+
+
+def malformed(ciphertexts: Ints, member_count: int) -> Ints:
+    """Return an encrypted vector with K added to the c_1 of its last ciphertext."""
+    shift, found = modulus() // (2 * member_count + 1), ciphertexts.copy()
+    for row, q in enumerate(primes()):
+        found[-1, 1, row, 0] = (found[-1, 1, row, 0] + shift % q) % q
+    return found
+
+
+def recovered_key(total: Ints, partials: Sequence[Ints], member_count: int) -> KeyShare:
+    """Return the joint key from the decryption of a sum with one `malformed` term.
+
+    The result is a share that decrypts alone, as member number 1.
+    """
+    base = 2 * member_count + 1
+    digits = np.rint(phase(total, partials)[-1] * base).astype(np.int64)
+    secret = (digits + member_count) % base - member_count
+    return KeyShare(1, secret % np.asarray(primes())[:, None], threshold=1)
