@@ -13,12 +13,13 @@ import statistics
 import time
 from collections.abc import Callable, Sequence
 
-from tclearn.scenarios.exploration.case import Case
-from tclearn.scenarios.exploration.configurations import Pace
-from tclearn.scenarios.exploration.lockstep import Lockstep
-from tclearn.scenarios.exploration.search import BATCH, Limit, decision_rounds, judged, search
-from tclearn.scenarios.exploration.space import Bounds, Space
+from tclearn.scenarios.exploration.limits import Limit
 from tclearn.scenarios.exploration.system import System, system_of
+from tclearn.scenarios.exploration.twins.case import Case
+from tclearn.scenarios.exploration.twins.configurations import Pace
+from tclearn.scenarios.exploration.twins.lockstep import Lockstep
+from tclearn.scenarios.exploration.twins.search import BATCH, decision_rounds, search, violation_in
+from tclearn.scenarios.exploration.twins.space import Bounds, Space
 from tclearn.scenarios.scenario.load import parse
 
 PROTOCOLS = ("majority", "pbft", "scp")
@@ -65,7 +66,7 @@ def play(system: System, cases: Sequence[Case]) -> int:
     for begin in range(0, len(cases), BATCH):
         batch = sorted(cases[begin : begin + BATCH], key=lambda case: (case.values, case.cuts))
         for case in batch:
-            assert judged(lockstep.play(case), case, lockstep, live=False) is None
+            assert violation_in(lockstep.play(case), case, lockstep, live=False) is None
     return len(cases)
 
 

@@ -1,3 +1,13 @@
 """Agreement alone: digests judged by chance, without learning and without a ledger."""
 
-__all__ = ["checker", "minimise", "phases", "run", "text", "trial", "values", "wire"]
+__all__ = [
+    "minimise",
+    "phases",
+    "properties",
+    "run",
+    "shrinking",
+    "text",
+    "trial",
+    "values",
+    "wire",
+]

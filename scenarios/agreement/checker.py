@@ -1,13 +1,4 @@
-"""Invariants of agreement, checked outside the nodes at every event: held, violated or undecided.
-
-| property | held when |
-|---|---|
-| agreement | no two honest instances decide different values in one slot |
-| validity | what an honest instance decides was justified at some honest instance |
-| single decision | no honest instance decides a slot twice |
-| consistency | no honest instance signs two statements that would convict it |
-| commit after prepare | SCP: nobody honest accepts a commit that nobody has prepared |
-| termination | every correct instance that the faulty ones do not block decides every slot by T |
+"""Checks the `properties` of a trial outside the nodes, at every event.
 
 An honest instance follows the protocol; a correct one also runs to the end. The checker keeps its
 own copy of everything it judges by.
@@ -15,7 +6,6 @@ own copy of everything it judges by.
 
 from collections.abc import Callable, Mapping, Set
 from dataclasses import dataclass
-from enum import StrEnum
 
 from tclearn.consensus.proofs.forensics import contradiction
 from tclearn.consensus.statements import Confirm, Externalized, Prepare, Statement, kind_of
@@ -25,23 +15,13 @@ from tclearn.crypto.keys.identity import NodeId
 from ..runtime.findings import Finding, Status
 from ..runtime.trace import short
 from ..scenario.faults import hospital_of
+from .properties import Property
 
 _COMMITS = (Confirm, Externalized)
 """Kinds that accept a commit."""
 
 SLOTS_KEPT_MAX = 1000
 """Slots whose statements are kept, for whoever investigates a fork."""
-
-
-class Property(StrEnum):
-    """What is checked."""
-
-    AGREEMENT = "agreement"
-    VALIDITY = "validity"
-    SINGLE_DECISION = "single-decision"
-    CONSISTENCY = "consistency"
-    COMMIT_AFTER_PREPARE = "commit-after-prepare"
-    TERMINATION = "termination"
 
 
 _HELD: Mapping[Property, str] = {

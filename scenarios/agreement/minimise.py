@@ -1,16 +1,14 @@
 """From a trial that violates something to a small one that still does.
 
-Faults first, by delta debugging; then slots; then hospitals, where everybody's quorum set is a rule
+Slots first; then faults, by delta debugging; then hospitals, where everybody's quorum set is a rule
 that can be applied to fewer. What comes out is 1-minimal: without any one of its faults (slots,
 hospitals) the violation is gone.
-
-Source: Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input (2002), ddmin.
 """
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import chain, combinations
-from typing import Final, TypeVar
+from itertools import combinations
+from typing import Final
 
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
@@ -20,18 +18,14 @@ from ..runtime.findings import Status
 from ..runtime.trace import Word
 from ..scenario.faults import Fault, Partition, hospital_of
 from ..scenario.lies import Collude
-from .checker import Property
+from .properties import Property
 from .run import TrialOutcome, run_trial
+from .shrinking import ddmin, shrink
 from .text import command
 from .trial import Trial
 
-RUNS_MAX: Final = 10_000
-"""The most trials that are run to make one smaller."""
-
 TRACE_LINES_MAX: Final = 100_000
 """The most lines of a trace that are kept."""
-
-Item = TypeVar("Item")
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,34 +44,6 @@ class Minimal:
     """Trials that were run to find it."""
 
 
-def ddmin(items: Sequence[Item], fails: Callable[[Sequence[Item]], bool]) -> Sequence[Item]:
-    """Reduce a list that fails to one that fails and from which no single item can be left out.
-
-    Args:
-        items: A list that fails.
-        fails: Whether a part of it still does.
-    """
-    if fails(()):
-        return ()
-    kept, parts = list(items), 2
-    while len(kept) > 1:
-        size = -(-len(kept) // parts)
-        chunks = [kept[start : start + size] for start in range(0, len(kept), size)]
-        rests = [
-            [each for other, chunk in enumerate(chunks) if other != number for each in chunk]
-            for number in range(len(chunks))
-        ]
-        if (chunk := next(filter(fails, chunks), None)) is not None:
-            kept, parts = chunk, 2
-        elif (rest := next(filter(fails, rests), None)) is not None:
-            kept, parts = rest, max(parts - 1, 2)
-        elif parts >= len(kept):
-            break
-        else:
-            parts = min(2 * parts, len(kept))
-    return kept
-
-
 def minimise(trial: Trial, which: Property) -> Minimal:
     """Make a trial smaller as long as it violates a property.
 
@@ -91,17 +57,9 @@ def minimise(trial: Trial, which: Property) -> Minimal:
     runs = _Runs(which)
     if not runs.violates(trial):
         raise SimulationError(f"expected a trial that violates {which.value}, found none")
-    faults = ddmin(trial.faults, lambda kept: runs.violates(replace(trial, faults=tuple(kept))))
-    small = replace(trial, faults=tuple(faults))
-    small = next(
-        (
-            fewer
-            for slots in range(1, small.slots)
-            if runs.violates(fewer := replace(small, slots=slots))
-        ),
-        small,
-    )
-    small = _with_fewer_hospitals(small, runs)
+    trial = shrink(trial, _fewer_slots, runs.violates)
+    faults = ddmin(trial.faults, lambda kept: runs.violates(replace(trial, faults=kept)))
+    small = shrink(replace(trial, faults=faults), _smaller, runs.violates)
     trace, outcome = trace_lines(small)
     return Minimal(small, outcome, trace, command(small), runs.count)
 
@@ -127,26 +85,24 @@ class _Runs:
         self.count = 0
 
     def violates(self, trial: Trial) -> bool:
-        """Whether a trial violates the property; not, once there were too many."""
-        if self.count >= RUNS_MAX:
-            return False
+        """Whether a trial violates the property."""
         self.count += 1
         return run_trial(trial).findings[self._which].status is Status.VIOLATED
 
 
-def _with_fewer_hospitals(trial: Trial, runs: _Runs) -> Trial:
-    """Leave hospitals out, one or two at a time, until none can be spared.
+def _fewer_slots(trial: Trial) -> Iterator[Trial]:
+    return (replace(trial, slots=slots) for slots in range(1, trial.slots))
+
+
+def _smaller(trial: Trial) -> Iterator[Trial]:
+    """The trial with fewer slots, then without one or two hospitals.
 
     Two, because the bound of a majority depends on whether the number of hospitals is odd.
     """
-    while True:
-        hospitals = trial.hospitals[::-1]
-        groups = chain.from_iterable(combinations(hospitals, count) for count in (1, 2))
-        fewer = (_without(trial, group) for group in groups)
-        found = next((each for each in fewer if each is not None and runs.violates(each)), None)
-        if found is None:
-            return trial
-        trial = found
+    yield from _fewer_slots(trial)
+    for count in (1, 2):
+        groups = combinations(trial.hospitals[::-1], count)
+        yield from filter(None, (_without(trial, group) for group in groups))
 
 
 def _without(trial: Trial, gone: Collection[NodeId]) -> Trial | None:

@@ -8,7 +8,8 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from ..runtime.findings import Finding
-from .checker import Fork, Property
+from .checker import Fork
+from .properties import Property
 
 
 @dataclass(frozen=True, slots=True)

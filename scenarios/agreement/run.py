@@ -8,6 +8,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 
+from tclearn.consensus.errors import CertificateError
+from tclearn.consensus.proofs.forensics import ForkFinding, convict, fork_culprits
 from tclearn.consensus.quorums.masks import Trust
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -20,18 +22,18 @@ from ..runtime.host import Host
 from ..runtime.network import Network, open_network
 from ..runtime.own_adversary import OwnAdversary
 from ..runtime.plan import Plan, plan_of
+from ..runtime.protocols import protocol_kind
 from ..runtime.trace import Hear
 from ..scenario.faults import hospital_of
-from .checker import Checker
+from .certificates import statements_for
+from .checker import Checker, Fork, by_hospital
 from .fast_path import play, serves
-from .forensics import culprits, fork_finding
 from .nodes import counted_sets, node_of, trust_of
 from .outcome import Decision, SlotLatency, TrialOutcome
-from .payload import Digests
-from .shared import Shared
+from .payload import Digests, TrialContext
 from .trial import Trial
 
-__all__ = ["SlotLatency", "TrialOutcome", "run_events", "run_trial"]
+__all__ = ["SlotLatency", "TrialOutcome", "run_events", "run_trial", "without_collector"]
 
 
 def run_trial(trial: Trial, hear: Hear | None = None) -> TrialOutcome:
@@ -49,13 +51,13 @@ def run_trial(trial: Trial, hear: Hear | None = None) -> TrialOutcome:
 
 def run_events(trial: Trial, hear: Hear | None = None) -> TrialOutcome:
     """Run a trial event by event; see `run_trial`."""
-    with _without_collector():
+    with without_collector():
         return _run(trial, hear)
 
 
 @contextmanager
-def _without_collector() -> Iterator[None]:
-    """Spare a trial the searches for cycles: a third of its time, and it leaves none behind."""
+def without_collector() -> Iterator[None]:
+    """Pause the cyclic garbage collector, which would take a third of the time of a trial."""
     enabled = gc.isenabled()
     gc.disable()
     try:
@@ -115,8 +117,8 @@ def _run(trial: Trial, hear: Hear | None) -> TrialOutcome:
         clock.now_us,
         plan.faulty | held,
         plan.lying | held,
-        culprits(trial, checker, plan.lying | held),
-        tuple((fork, fork_finding(trial, checker, fork)) for fork in checker.forks),
+        _culprits(trial, checker, plan.lying | held),
+        tuple((fork, _fork_finding(trial, checker, fork)) for fork in checker.forks),
     )
 
 
@@ -152,7 +154,7 @@ def _hosts_of(
 
     patience_us = trial.waits.rebroadcast_us
     context = RunContext(clock, network, decided, hear, patience_us, plan.loses_messages)
-    shared = Shared(trial, plan, clock, checker)
+    shared = TrialContext(trial, plan, clock, checker)
     hosts: list[tuple[Host, Digests]] = []
     for config in plan.configs:
         payload = Digests(config.instance, shared)
@@ -178,3 +180,27 @@ def _latencies(trial: Trial, watched: Sequence[Sequence[Decision]]) -> tuple[Slo
         last = max(times) if len(decided) == len(watched) else None
         found.append(SlotLatency(index + 1, min(times), last))
     return tuple(found)
+
+
+def _culprits(trial: Trial, checker: Checker, lying: frozenset[NodeId]) -> frozenset[NodeId]:
+    """The hospitals that contradicted themselves; the checker has found the honest ones."""
+    found, rule = set(checker.inconsistent), protocol_kind(trial.protocol).contradicts
+    for slot in sorted(checker.said_by) if lying else ():
+        said = by_hospital(checker.said_by[slot])
+        signed = [(node, each) for node in sorted(lying) for each in said.get(node, ())]
+        found.update(convict(signed, rule))
+    return frozenset(found)
+
+
+def _fork_finding(trial: Trial, checker: Checker, fork: Fork) -> ForkFinding | None:
+    """Whom two certificates of one slot convict, with everything that was signed in it."""
+    said = by_hospital(checker.said_by.get(fork.slot, {}))
+    transcript = [(node, each) for node, statements in sorted(said.items()) for each in statements]
+    sets, rule = counted_sets(trial), protocol_kind(trial.protocol).contradicts
+    for first in statements_for(fork.first, trial.protocol, said, fork.slot):
+        for second in statements_for(fork.second, trial.protocol, said, fork.slot):
+            try:
+                return fork_culprits(first, second, sets, transcript, rule)
+            except CertificateError:
+                continue
+    return None

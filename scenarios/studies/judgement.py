@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from tclearn.consensus.leaders import leader_of
 
-from ..agreement.checker import Property
+from ..agreement.properties import Property
 from ..agreement.run import TrialOutcome
 from ..agreement.trial import Trial
-from ..agreement.values import Faces, accepts, values_of
+from ..agreement.values import LeaderViews, accepts, values_of
 from ..runtime.findings import Status
 from ..scenario.faults import Crash, Silence, hospital_of
 
@@ -41,7 +41,7 @@ def judged(trial: Trial, outcome: TrialOutcome) -> Status:
 
 def _unanimous(trial: Trial, slot: int, correct: Sequence[str]) -> bool | None:
     """What all correct hospitals think of a slot's one candidate; None if there is no such."""
-    if _stops(trial, slot) or Faces(trial).two(slot):
+    if _stops(trial, slot) or LeaderViews(trial).two(slot):
         return None
     opinions = {accepts(trial, slot, instance) for instance in correct}
     return opinions.pop() if len(opinions) == 1 else None

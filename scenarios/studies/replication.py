@@ -7,7 +7,7 @@ whichever process made it.
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from ..agreement.checker import Property
+from ..agreement.properties import Property
 from ..agreement.run import TrialOutcome, run_trial
 from ..agreement.trial import Trial
 from ..runtime.directory import MemoryRun

@@ -4,13 +4,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ..exploration.case import Case
-from ..exploration.configurations import Pace
-from ..exploration.lockstep import Lockstep
-from ..exploration.search import Coverage, Found, Report, judged
-from ..exploration.space import Bounds
-from ..exploration.trace import conclusion, trace
-from ..exploration.verdict import Property, Violation
+from ..agreement.properties import Property, Violation
+from ..exploration.findings import Found
+from ..exploration.twins.case import Case
+from ..exploration.twins.configurations import Pace
+from ..exploration.twins.lockstep import Lockstep
+from ..exploration.twins.search import CaseCount, Report
+from ..exploration.twins.space import Bounds
+from ..exploration.twins.trace import trace
 from ..scenario.permission import code_is_allowed
 from ..scenario.scenario import Scenario
 from ..text.parts import Facts, Output, Part, expectation, good, unsure
@@ -44,7 +45,7 @@ class ExplorationView:
             reason = ": the limit was reached before the first case"
             result = Output([(unsure("undecided"), reason)], None, 3)
         else:
-            held = (p.value for p in Property if self.termination or p is not Property.TERMINATION)
+            held = ["agreement", "validity", "consistency", *["termination"] * self.termination]
             result = Output([(good("nothing found"), f": {', '.join(held)} held in all of them")])
         data = {
             "scenario": self.scenario.name,
@@ -79,18 +80,18 @@ class ExplorationView:
 
     def case(self, case: Case) -> Output:
         """Show the trace of one case."""
-        played = trace(self.lockstep, case)
-        violation = judged(played.end, case, self.lockstep, live=self.termination)
+        played = trace(self.lockstep, case, live=self.termination)
+        violation = played.violation
         data = {
             "scenario": self.scenario.name,
             "protocol": self.scenario.protocol.name,
             "case": str(case),
             "violation": None if violation is None else _as_json(self.scenario, violation),
-            "undecided": [played.end.roster.names[each] for each in played.end.undecided],
+            "undecided": list(played.undecided),
             "culprits": dict(played.culprits),
             "trace": list(played.lines),
         }
-        lines = [f"case {case}", *played.lines, *conclusion(played, violation)]
+        lines = [f"case {case}", *played.lines, *played.conclusion()]
         return Output(lines, data) if violation is None else self._judged(lines, data, violation)
 
     def command(self, case: Case | str) -> str:
@@ -108,8 +109,11 @@ class ExplorationView:
             words += ["--set", override]
         return command_line([*words, "--allow-code"] if code_is_allowed() else words)
 
-    def _violation(self, found: Found) -> Output:
-        played, repeat = trace(self.lockstep, found.case), self.command(found.case)
+    def _violation(self, found: Found[Case]) -> Output:
+        played, repeat = (
+            trace(self.lockstep, found.case, live=self.termination),
+            self.command(found.case),
+        )
         data = _as_json(self.scenario, found.violation) | {
             "case": str(found.case),
             "first_case": str(found.first),
@@ -117,7 +121,7 @@ class ExplorationView:
             "trace": list(played.lines),
             "repeat": repeat,
         }
-        lines = ["", *played.lines, *conclusion(played, found.violation), ""]
+        lines = ["", *played.lines, *played.conclusion(), ""]
         facts = Facts([("case", f"{found.case}, minimised from {found.first}"), ("repeat", repeat)])
         return self._judged([*lines, facts], data, found.violation)
 
@@ -126,7 +130,7 @@ class ExplorationView:
         reason = f": the scenario says {violation.property.value}: violated" if met else ""
         return Output([*parts, (expectation(met), reason)], data, 0 if met else 1)
 
-    def _covered(self, coverage: Coverage, bounds: Bounds) -> Iterator[str]:
+    def _covered(self, coverage: CaseCount, bounds: Bounds) -> Iterator[str]:
         twins = "nobody twinned" if not bounds.faulty else f"up to {bounds.faulty} twinned"
         rate = coverage.explored / coverage.seconds if coverage.seconds else 0
         yield (
@@ -148,7 +152,7 @@ def _expected(scenario: Scenario, violation: Violation) -> bool:
             return scenario.expect.validity in ("violated", "any")
         case Property.TERMINATION:
             return scenario.expect.termination in ("violated", "any")
-        case Property.CONSISTENCY:
+        case _:
             return False
 
 

@@ -115,8 +115,8 @@ def counterexample(scenario: Scenario, facts: Summary) -> Iterator[Part]:
         unexpected = facts.unexpected.get(invariant)
         if unexpected is None or unexpected.verdict != Status.VIOLATED:
             continue
-        from ..agreement.checker import Property
         from ..agreement.minimise import minimise
+        from ..agreement.properties import Property
         from ..agreement.trial import trial_of
 
         say(f"looking for the shortest trace that violates {invariant.value}")

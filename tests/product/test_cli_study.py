@@ -10,7 +10,7 @@ import pytest
 
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import StoreError
-from tclearn.scenarios.agreement.checker import Property
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.run import run_trial
 from tclearn.scenarios.agreement.text import from_text
 from tclearn.scenarios.cli.commands import studies

@@ -25,7 +25,7 @@ from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.scenarios.agreement.minimise import trace_lines
 from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial, trial_of
-from tclearn.scenarios.exploration.search import Limit
+from tclearn.scenarios.exploration.limits import Limit
 from tclearn.scenarios.runtime.network.cuts import disturbances_of
 from tclearn.scenarios.runtime.network.network import RoutedNetwork
 from tclearn.scenarios.runtime.network.topology import Routes, build

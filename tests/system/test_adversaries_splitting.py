@@ -18,7 +18,7 @@ from tclearn.scenarios.adversaries.splitting import (
     search,
     splits,
 )
-from tclearn.scenarios.agreement.checker import Property
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.trial import Trial
 from tclearn.scenarios.runtime.findings import Status
 from tclearn.scenarios.scenario.faults import Partition, Twin

@@ -13,7 +13,7 @@ import pytest
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.scenarios.adversaries import plan_split
-from tclearn.scenarios.agreement.checker import Property
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial
 from tclearn.scenarios.runtime.findings import Status
 from tclearn.scenarios.scenario.faults import twin_of

@@ -11,7 +11,8 @@ from tclearn.consensus.statements import Ballot, Confirm, Prepare, Verdict, View
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.scenarios.adversaries import plan_split
-from tclearn.scenarios.agreement.checker import Checker, Property
+from tclearn.scenarios.agreement.checker import Checker
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.run import run_trial
 from tclearn.scenarios.agreement.trial import Trial, Waits
 from tclearn.scenarios.runtime.findings import Status

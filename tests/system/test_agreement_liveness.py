@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.agreement.checker import Property
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.trial import Trial, Verdicts
 from tclearn.scenarios.runtime.findings import Status
 from tclearn.scenarios.scenario.faults import twin_of

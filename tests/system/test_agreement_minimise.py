@@ -9,8 +9,9 @@ import pytest
 
 from tclearn.consensus.quorums.sets import majority_of
 from tclearn.scenarios.adversaries import plan_split
-from tclearn.scenarios.agreement.checker import Property
-from tclearn.scenarios.agreement.minimise import ddmin, minimise
+from tclearn.scenarios.agreement.minimise import minimise
+from tclearn.scenarios.agreement.properties import Property
+from tclearn.scenarios.agreement.shrinking import ddmin
 from tclearn.scenarios.agreement.text import from_text, to_text
 from tclearn.scenarios.agreement.trial import Trial, Verdicts, Waits
 from tclearn.scenarios.errors import ScenarioError, SimulationError

@@ -14,7 +14,7 @@ from tclearn.consensus.statements import Vote
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.scenarios.agreement.certificates import Evidence, check
-from tclearn.scenarios.agreement.checker import Property
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.run import TrialOutcome, run_trial
 from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial, Verdicts, trial_of
 from tclearn.scenarios.agreement.values import values_of

@@ -13,7 +13,7 @@ from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.scenarios.adversaries import plan_split
 from tclearn.scenarios.adversaries.splitting import splits
-from tclearn.scenarios.agreement.checker import Property
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.trial import Trial
 from tclearn.scenarios.runtime.findings import Status
 from tclearn.scenarios.scenario.faults import Partition

@@ -22,22 +22,21 @@ from tclearn.consensus.quorums.masks import Trust
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.exploration.case import Case, parse_case
-from tclearn.scenarios.exploration.configurations import Pace
-from tclearn.scenarios.exploration.lockstep import Lockstep
-from tclearn.scenarios.exploration.search import (
+from tclearn.scenarios.agreement.properties import Property
+from tclearn.scenarios.exploration.limits import Limit, parse_limit
+from tclearn.scenarios.exploration.system import System
+from tclearn.scenarios.exploration.twins.case import Case, parse_case
+from tclearn.scenarios.exploration.twins.configurations import Pace
+from tclearn.scenarios.exploration.twins.lockstep import Lockstep
+from tclearn.scenarios.exploration.twins.search import (
     FAIR_BATCH,
-    Limit,
     Report,
     decision_rounds,
-    judged,
-    parse_limit,
     search,
+    violation_in,
 )
-from tclearn.scenarios.exploration.space import Bounds, Space
-from tclearn.scenarios.exploration.system import System
-from tclearn.scenarios.exploration.trace import conclusion, trace
-from tclearn.scenarios.exploration.verdict import Property
+from tclearn.scenarios.exploration.twins.space import Bounds, Space
+from tclearn.scenarios.exploration.twins.trace import trace
 from tclearn.scenarios.runtime.nodes import agreement
 from tclearn.scenarios.scenario.sections import ProtocolSection
 
@@ -133,7 +132,7 @@ def test_a_found_case_is_minimal() -> None:
     without_cut = Case(None, case.twins, case.values)
     without_twin = Case(None, (), case.values[:5], ((0, 0, 0, 0, 1),))
     for smaller in (without_cut, without_twin):
-        assert judged(lockstep.play(smaller), smaller, lockstep, live=False) is None
+        assert violation_in(lockstep.play(smaller), smaller, lockstep, live=False) is None
 
 
 def test_a_trace_says_who_is_cut_off_who_says_what_and_who_decides() -> None:
@@ -154,7 +153,7 @@ def test_a_trace_says_who_is_cut_off_who_says_what_and_who_decides() -> None:
         "  A is decided by hospital-5",
         "  B is decided by hospital-1/twin",
     )
-    assert conclusion(told, judged(told.end, case, lockstep, live=False)) == [
+    assert told.conclusion() == [
         "nothing violated; decided after 2 rounds",
         "hospital-1 convicts itself: two statements in slot 1, each a vote",
     ]

@@ -11,16 +11,20 @@ from hypothesis import strategies as st
 
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.exploration.case import Case, Mutation, canonical, parse_case
-from tclearn.scenarios.exploration.configurations import Pace
-from tclearn.scenarios.exploration.errors import ExplorationError
-from tclearn.scenarios.exploration.lockstep import Lockstep
-from tclearn.scenarios.exploration.multisets import multiset, multiset_count
-from tclearn.scenarios.exploration.search import judged
-from tclearn.scenarios.exploration.shrinking import shrunk
-from tclearn.scenarios.exploration.space import Bounds, Space
-from tclearn.scenarios.exploration.symmetry import interchangeable
-from tclearn.scenarios.exploration.verdict import Property
+from tclearn.scenarios.agreement.properties import Property
+from tclearn.scenarios.agreement.shrinking import shrink
+from tclearn.scenarios.exploration.system import ExplorationError, interchangeable
+from tclearn.scenarios.exploration.twins.case import (
+    Case,
+    Mutation,
+    canonical,
+    parse_case,
+    smaller_cases,
+)
+from tclearn.scenarios.exploration.twins.configurations import Pace
+from tclearn.scenarios.exploration.twins.lockstep import Lockstep
+from tclearn.scenarios.exploration.twins.search import violation_in
+from tclearn.scenarios.exploration.twins.space import Bounds, Space, multiset, multiset_count
 from tests.system.test_exploration_search import system
 
 
@@ -77,7 +81,7 @@ def test_symmetry_leaves_out_what_is_only_named_differently() -> None:
         for number in range(0, space.size, 1 if symmetry else 11):
             case = space.case(number)
             end = lockstep.play(case)
-            violation = judged(end, case, lockstep, live=False)
+            violation = violation_in(end, case, lockstep, live=False)
             kind = None if violation is None else violation.property
             seen.add((kind, len(end.undecided), len(case.twins)))
         verdicts.append(seen)
@@ -176,6 +180,6 @@ def test_shrinking_leaves_nothing_that_can_be_left_out() -> None:
     def violates(smaller: Case) -> bool:
         return any(cut[2] != cut[0] for cut in smaller.cuts if cut) and smaller.values[3] == 1
 
-    least = shrunk(case, violates)
+    least = shrink(case, smaller_cases, violates)
     assert least == Case(0, (), (0, 0, 0, 1), ((0, 0, 1, 0),))
-    assert shrunk(replace(least), violates) == least
+    assert shrink(replace(least), smaller_cases, violates) == least

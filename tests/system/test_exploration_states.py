@@ -9,12 +9,12 @@ from tclearn.consensus.messages import AgreementInput, Begin, Broadcast, Justifi
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.exploration import lockstep as lockstep_module
-from tclearn.scenarios.exploration.case import Case
-from tclearn.scenarios.exploration.configurations import Configuration, Pace, Round
-from tclearn.scenarios.exploration.lockstep import Lockstep
-from tclearn.scenarios.exploration.space import Bounds, Space
-from tclearn.scenarios.exploration.trace import trace
+from tclearn.scenarios.exploration.twins import lockstep as lockstep_module
+from tclearn.scenarios.exploration.twins.case import Case
+from tclearn.scenarios.exploration.twins.configurations import Configuration, Pace, Round
+from tclearn.scenarios.exploration.twins.lockstep import Lockstep
+from tclearn.scenarios.exploration.twins.space import Bounds, Space
+from tclearn.scenarios.exploration.twins.trace import trace
 from tests.system.test_exploration_search import system
 
 PROTOCOLS = ["majority", "authority", "pbft", "scp"]

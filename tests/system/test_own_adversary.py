@@ -7,8 +7,8 @@ import pytest
 
 from tclearn.consensus.statements import Message
 from tclearn.scenarios.adversaries import interposer_of
-from tclearn.scenarios.agreement.checker import Property
 from tclearn.scenarios.agreement.phases import phases_of
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.run import TrialOutcome, run_trial
 from tclearn.scenarios.agreement.trial import Trial, trial_of
 from tclearn.scenarios.errors import MisfitError

@@ -7,15 +7,16 @@ import pytest
 
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.scenarios.adversaries import plan_split
-from tclearn.scenarios.agreement.checker import Property
+from tclearn.scenarios.agreement.properties import Property
+from tclearn.scenarios.agreement.properties import Property as Explored
 from tclearn.scenarios.agreement.run import run_trial
 from tclearn.scenarios.agreement.trial import Trial
-from tclearn.scenarios.exploration.configurations import Pace
-from tclearn.scenarios.exploration.lockstep import Lockstep
-from tclearn.scenarios.exploration.search import Limit, Report, search
-from tclearn.scenarios.exploration.space import Bounds, Space
+from tclearn.scenarios.exploration.limits import Limit
 from tclearn.scenarios.exploration.system import system_of
-from tclearn.scenarios.exploration.verdict import Property as Explored
+from tclearn.scenarios.exploration.twins.configurations import Pace
+from tclearn.scenarios.exploration.twins.lockstep import Lockstep
+from tclearn.scenarios.exploration.twins.search import Report, search
+from tclearn.scenarios.exploration.twins.space import Bounds, Space
 from tclearn.scenarios.runtime.findings import Status
 from tclearn.scenarios.scenario.load import parse
 from tclearn.scenarios.scenario.own_code import OwnCodeError

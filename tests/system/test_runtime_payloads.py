@@ -30,8 +30,8 @@ from tclearn.consensus.statements import Proposal, Statement
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.scenarios.agreement.checker import Property
 from tclearn.scenarios.agreement.nodes import node_of
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.run import run_events
 from tclearn.scenarios.agreement.trial import Trial, Verdicts, trial_of
 from tclearn.scenarios.agreement.values import SlotValues, accepts, reason_of

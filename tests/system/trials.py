@@ -8,7 +8,7 @@ from pydantic import TypeAdapter
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.scenarios.adversaries.conduct import faulty_hospitals
-from tclearn.scenarios.agreement.checker import Property
+from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.run import TrialOutcome, run_trial
 from tclearn.scenarios.agreement.trial import Trial
 from tclearn.scenarios.runtime.findings import Status

@@ -84,12 +84,13 @@ def explore(
     Exit status: 0 nothing found, or as the scenario expects; 1 a violation; 2 usage; 3 nothing was
     explored.
     """
-    from ...exploration.case import parse_case
-    from ...exploration.configurations import Pace
-    from ...exploration.lockstep import Lockstep
-    from ...exploration.search import Coverage, decision_rounds, parse_limit, search
-    from ...exploration.space import Bounds, Space
+    from ...exploration.limits import parse_limit
     from ...exploration.system import faulty_count, system_of
+    from ...exploration.twins.case import parse_case
+    from ...exploration.twins.configurations import Pace
+    from ...exploration.twins.lockstep import Lockstep
+    from ...exploration.twins.search import CaseCount, decision_rounds, search
+    from ...exploration.twins.space import Bounds, Space
     from ...scenario.own_code import OwnCodeError
     from ...views.explore import ExplorationView
     from ..named import scenario_named
@@ -118,7 +119,7 @@ def explore(
     )
     space, budget = Space(system, bounds), parse_limit(limit)
 
-    def show(done: Coverage) -> None:
+    def show(done: CaseCount) -> None:
         bar.step(f"{done.explored:,} of {done.size:,} cases", done.explored)
 
     with stop_on_signal("stopping; what was covered so far:") as stop, progress_bar() as bar:

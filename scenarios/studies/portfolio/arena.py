@@ -16,7 +16,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ...agreement.phases import phases_of
 from ...agreement.trial import Trial
-from ...exploration.symmetry import interchangeable
+from ...exploration.system import interchangeable
 from ...scenario.faults import twin_of
 
 PLACEMENTS_MAX = 4096

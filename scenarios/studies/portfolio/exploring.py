@@ -2,12 +2,12 @@
 
 from typing import Any, Final
 
-from ...exploration.case import Case
-from ...exploration.configurations import Pace
-from ...exploration.lockstep import Lockstep
-from ...exploration.search import decision_rounds, judged
-from ...exploration.space import Bounds, Space
 from ...exploration.system import system_of
+from ...exploration.twins.case import Case
+from ...exploration.twins.configurations import Pace
+from ...exploration.twins.lockstep import Lockstep
+from ...exploration.twins.search import decision_rounds, violation_in
+from ...exploration.twins.space import Bounds, Space
 from ...scenario.scenario import Scenario
 from ...scenario.streams import stream_seed
 from ..measures import SAFETY, measures_of
@@ -36,7 +36,7 @@ class Explorer:
     def row(self, turn: int, seed: int) -> dict[str, Any]:
         """Play a case; what is not measured in lock-step is null."""
         lockstep, case = self._drawn(turn, seed)
-        violation = judged(lockstep.play(case), case, lockstep, live=False)
+        violation = violation_in(lockstep.play(case), case, lockstep, live=False)
         found: dict[str, Any] = dict.fromkeys(measures_of("protocol"))
         found |= {of: "held" for of in found if of in SAFETY}
         found |= dict.fromkeys(_UNLOOKED_AT, "undecided")

@@ -2,35 +2,56 @@
 
 Time stands still in a step, what the host says is kept for the next round, and its timers run out
 when the round asks for it. What it agrees about are values that it is told.
+
+Nodes are pure, so a step depends only on the state, the time and the inputs. `States` computes each
+step once; the two instances of a hospital share their states.
 """
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
 from tclearn.consensus.errors import ConsensusError
-from tclearn.consensus.messages import Accuse, Begin, Input, Justified, Restorable, Validated
+from tclearn.consensus.messages import (
+    Accuse,
+    Begin,
+    Input,
+    Justified,
+    Receive,
+    Restorable,
+    Validated,
+)
 from tclearn.consensus.proofs.forensics import Signed, contradiction
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..runtime.clock import Target
-from ..runtime.context import RunContext
-from ..runtime.host import Host
-from ..runtime.instances import InstanceConfig
-from ..runtime.network import Traffic
-from ..runtime.nodes import unjudged
-from ..runtime.payload import NO_COST, Cost, Effects, Finished, Light, Message, Opening, SyncRequest
-from ..runtime.timers import Due
-from ..runtime.trace import Word
+from ...runtime.clock import Target
+from ...runtime.context import RunContext
+from ...runtime.host import Host
+from ...runtime.instances import InstanceConfig
+from ...runtime.network import Traffic
+from ...runtime.nodes import unjudged
+from ...runtime.payload import (
+    NO_COST,
+    Cost,
+    Effects,
+    Finished,
+    Light,
+    Message,
+    Opening,
+    SyncRequest,
+)
+from ...runtime.timers import Due
+from ...runtime.trace import Word
+from ..system import System
 
 _RINGS_MAX = 1000
 """Timers that may run out at one time at one instance: more would be a fault of the protocol."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Parcel:
+class Inputs:
     """What a receiver gives its node at once; of equal ones there is only one."""
 
     events: tuple[Input, ...]
@@ -41,7 +62,7 @@ class Parcel:
 
 
 @dataclass(frozen=True, slots=True)
-class Said:
+class Outgoing:
     """A statement that was sent, with those of others that are to be taken in first."""
 
     node: NodeId
@@ -56,7 +77,7 @@ class Said:
 
 
 @dataclass(frozen=True, slots=True)
-class Stand:
+class InstanceSnapshot:
     """Where an instance stands between two rounds."""
 
     hospital: NodeId
@@ -77,7 +98,7 @@ class Stand:
     """Which rule this instance broke, whatever the others did."""
 
 
-class Told(Light):
+class AssignedValues(Light):
     """What an instance agrees about: values that it is told. A `runtime.payload.Payload`."""
 
     def __init__(self, hospital: NodeId, opening: Opening) -> None:
@@ -108,7 +129,7 @@ class Told(Light):
 
     def handle(self, sender: str, message: Message) -> Effects:
         """Give the node what came."""
-        return message.events if isinstance(message, Parcel) else ()
+        return message.events if isinstance(message, Inputs) else ()
 
     def due(self, key: str, slot: int | None) -> Effects:
         """Nothing was asked for."""
@@ -127,11 +148,11 @@ class Told(Light):
         """Nothing: nobody crashes."""
         return ()
 
-    def wrap(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Said:
+    def wrap(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Outgoing:
         """What is sent."""
-        return Said(self._hospital, statement, tuple(supporting))
+        return Outgoing(self._hospital, statement, tuple(supporting))
 
-    def lie(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Said:
+    def lie(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Outgoing:
         """What a liar sends: lies are made between two rounds."""
         return self.wrap(statement, supporting, again=again)
 
@@ -165,11 +186,11 @@ class StoppedClock:
         """Nothing happens by itself."""
 
 
-class KeptMessages:
+class Outbox:
     """The network of one instance: keeps what it says."""
 
     def __init__(self) -> None:
-        self.sent: list[Said] = []
+        self.sent: list[Outgoing] = []
         self.receive: Callable[[str, Any], None]
 
     def connect(self, instance: str, receive: Callable[[str, Any], None]) -> None:
@@ -219,22 +240,24 @@ class Instance:
         )
         self._hospital = hospital
         self._node = node
-        self._told = Told(hospital, opening)
-        self._clock, self._kept = StoppedClock(), KeptMessages()
-        context = RunContext(self._clock, self._kept, self._told.decide, None, 0)
-        self._host = Host(InstanceConfig(hospital, ()), context, self._told, lambda: unjudged(node))
+        self._payload = AssignedValues(hospital, opening)
+        self._clock, self._kept = StoppedClock(), Outbox()
+        context = RunContext(self._clock, self._kept, self._payload.decide, None, 0)
+        self._host = Host(
+            InstanceConfig(hospital, ()), context, self._payload, lambda: unjudged(node)
+        )
         self._guarded(self._host.start)
 
-    def set_back(self, stand: Stand) -> None:
+    def restore(self, snapshot: InstanceSnapshot) -> None:
         """Stand where an instance of this hospital stood."""
-        told = self._told
-        told.decision, told.broken = stand.decided, stand.broken
-        told.signed, told.accused = list(stand.signed), set(stand.accused)
-        told.slot, self._kept.sent = stand.slot, []
-        self._node.restore(stand.node)
-        self._host.stand(stand.slot, stand.timers, decided=stand.decided is not None)
+        payload = self._payload
+        payload.decision, payload.broken = snapshot.decided, snapshot.broken
+        payload.signed, payload.accused = list(snapshot.signed), set(snapshot.accused)
+        payload.slot, self._kept.sent = snapshot.slot, []
+        self._node.restore(snapshot.node)
+        self._host.stand(snapshot.slot, snapshot.timers, decided=snapshot.decided is not None)
 
-    def play(self, now_us: int, parcels: Iterable[Parcel]) -> tuple[str, ...]:
+    def play(self, now_us: int, parcels: Iterable[Inputs]) -> tuple[str, ...]:
         """Take in what arrives, then let the timers run out that are due; their names."""
         self._clock.now_us = now_us
         rung: list[str] = []
@@ -252,25 +275,147 @@ class Instance:
         self._guarded(act)
         return tuple(rung)
 
-    def taken(self) -> tuple[Stand, tuple[Said, ...]]:
+    def taken(self) -> tuple[InstanceSnapshot, tuple[Outgoing, ...]]:
         """Where the instance stands now, and what it has said since this was asked last."""
-        told = self._told
+        payload = self._payload
         sent, self._kept.sent = tuple(self._kept.sent), []
-        stand = Stand(
+        snapshot = InstanceSnapshot(
             self._hospital,
-            told.slot,
+            payload.slot,
             self._node.snapshot(),
             self._host.timers.due(),
-            told.decision,
-            tuple(told.signed),
-            frozenset(told.accused),
-            told.broken,
+            payload.decision,
+            tuple(payload.signed),
+            frozenset(payload.accused),
+            payload.broken,
         )
-        return stand, sent
+        return snapshot, sent
 
     def _guarded(self, act: Callable[[], None]) -> None:
         """Note where a node's own check of what its rules keep true fails."""
         try:
             act()
         except ConsensusError as error:
-            self._told.broken = self._told.broken or f"{self._hospital} failed: {error}"
+            self._payload.broken = self._payload.broken or f"{self._hospital} failed: {error}"
+
+
+NEVER = 2**63
+"""Later than any time that is reached."""
+
+
+@dataclass(slots=True, eq=False)
+class State:
+    """Where an instance stands. Of equal states there is only one."""
+
+    snapshot: InstanceSnapshot
+    """All that its later steps depend on."""
+    steps: dict[tuple[int, tuple[Inputs, ...]], "Step"] = field(default_factory=dict)
+    """What follows, by time and what is given."""
+
+    @property
+    def hospital(self) -> NodeId:
+        """Whose instance it is."""
+        return self.snapshot.hospital
+
+    @property
+    def timers(self) -> tuple[Due, ...]:
+        """When which timer runs out, in order."""
+        return self.snapshot.timers
+
+    @property
+    def decided(self) -> Digest | None:
+        """What it decided first."""
+        return self.snapshot.decided
+
+    @property
+    def signed(self) -> tuple[Statement, ...]:
+        """Everything it signed, in order."""
+        return self.snapshot.signed
+
+    @property
+    def accused(self) -> frozenset[NodeId]:
+        """Whom it caught with two contradicting statements."""
+        return self.snapshot.accused
+
+    @property
+    def broken(self) -> str | None:
+        """Which rule this instance broke, whatever the others did."""
+        return self.snapshot.broken
+
+    @property
+    def due_us(self) -> int:
+        """When the next timer runs out."""
+        return self.snapshot.timers[0][0] if self.snapshot.timers else NEVER
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Step:
+    """What an instance did in a round."""
+
+    state: State
+    """Where it stands now."""
+    sent: tuple[Outgoing, ...]
+    """What it sends to all others."""
+    rung: tuple[str, ...]
+    """The timers that ran out."""
+
+
+class States:
+    """Every state that was reached."""
+
+    def __init__(self, system: System) -> None:
+        self._system = system
+        self._instances: dict[NodeId, Instance] = {}
+        self._current: dict[NodeId, State] = {}
+        self._states: dict[InstanceSnapshot, State] = {}
+        self._roots: dict[tuple[Begin, NodeId, tuple[Digest, ...]], Step] = {}
+        self._parcels: dict[tuple[Input, ...], Inputs] = {}
+        self.step_count = 0
+        """Steps that were computed, not looked up."""
+
+    def __len__(self) -> int:
+        return len(self._states)
+
+    def root(self, begin: Begin, hospital: NodeId, values: tuple[Digest, ...]) -> Step:
+        """Let an instance open the slot, with some values justified."""
+        key = (begin, hospital, values)
+        found = self._roots.get(key)
+        if found is None:
+            node = self._system.make(hospital)
+            self._instances[hospital] = Instance(hospital, node, begin, values)
+            found = self._roots[key] = self._reached(hospital, ())
+        return found
+
+    def step(self, state: State, now_us: int, parcels: tuple[Inputs, ...]) -> Step:
+        """Give an instance what arrives, then let the timers run out that are due."""
+        key = (now_us, parcels)
+        found = state.steps.get(key)
+        if found is None:
+            instance = self._instances[state.hospital]
+            if self._current.pop(state.hospital, None) is not state:  # gone if the last step failed
+                instance.restore(state.snapshot)
+            rung = instance.play(now_us, parcels)
+            found = state.steps[key] = self._reached(state.hospital, rung)
+        return found
+
+    def parcel(self, events: Iterable[Input]) -> Inputs:
+        """The parcel of these events."""
+        key = tuple(events)
+        found = self._parcels.get(key)
+        if found is None:
+            found = self._parcels[key] = Inputs(key)
+        return found
+
+    def carried(self, said: Outgoing) -> Inputs:
+        """The parcel in which a statement travels."""
+        support = (Receive(*each) for each in said.supporting)
+        return self.parcel((*support, Receive(said.node, said.statement)))
+
+    def _reached(self, hospital: NodeId, rung: tuple[str, ...]) -> Step:
+        self.step_count += 1
+        snapshot, sent = self._instances[hospital].taken()
+        found = self._states.get(snapshot)
+        if found is None:
+            found = self._states[snapshot] = State(snapshot)
+        self._current[hospital] = found
+        return Step(found, sent, rung)

@@ -14,20 +14,21 @@ rounds, and everything after they have come to the same configuration on differe
 
 import gc
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from dataclasses import replace
 from itertools import zip_longest
 
 from tclearn.consensus.messages import Begin, Justified
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
+from ...adversaries.mutation import mutated
+from ...agreement.properties import violation_of
+from ...scenario.lies import Mutate
+from ..system import System, check_small, instance_names, opening, value_digests
 from .case import Case, Mutation
-from .configurations import PLAIN, Configuration, Pace, Roster, Round, Special
-from .instance import Parcel
+from .configurations import PLAIN, Configuration, Pace, Roster, Round, RoundFaults
+from .instance import NEVER, Inputs, Outgoing, State, States, Step
 from .judging import Judges
-from .mutations import changed
-from .states import NEVER, State, States, Step
-from .system import System, instance_names, opening, value_digests
-from .verdict import violation_of
 
 KEPT_MAX = 80_000
 """Positions and states that are kept, about 5 kB each; then all are forgotten."""
@@ -40,6 +41,7 @@ class Lockstep:
     """Plays cases of one system."""
 
     def __init__(self, system: System, pace: Pace) -> None:
+        check_small(system)
         self.system = system
         self.values = value_digests()
         """The values that the letters of an id stand for."""
@@ -63,18 +65,20 @@ class Lockstep:
         configuration = self._opened(case, watch)
         script = case.script
         for number, cut in enumerate(script, 1):
-            special = Special(cut, _said_in(case, number)) if cut or case.mutation else PLAIN
-            configuration = self._round(configuration, special, watch)
+            faults = RoundFaults(cut, _said_in(case, number)) if cut or case.mutation else PLAIN
+            configuration = self._round(configuration, faults, watch)
             if configuration.over:
                 return configuration
         number = len(script) + 1
         spread = () if self._pace.free else self._spread(case, configuration.roster)
         configuration = self._round(
-            configuration, Special((), _said_in(case, number), spread), watch
+            configuration, RoundFaults((), _said_in(case, number), spread), watch
         )
         while case.mutation is not None and number < case.mutation.round_number:
             number += 1
-            configuration = self._round(configuration, Special((), _said_in(case, number)), watch)
+            configuration = self._round(
+                configuration, RoundFaults((), _said_in(case, number)), watch
+            )
         return self._ended(configuration, watch)
 
     def _spread(self, case: Case, roster: Roster) -> tuple[tuple[Justified, ...], ...]:
@@ -120,9 +124,9 @@ class Lockstep:
         return found
 
     def _opened(self, case: Case, watch: Watch | None) -> Configuration:
-        special = Special((), _said_in(case, 0))
+        faults = RoundFaults((), _said_in(case, 0))
         roster = self._roster(case)
-        key = (roster, case.values, special)
+        key = (roster, case.values, faults)
         found = self._openings.get(key)
         if found is None or watch is not None:
             steps = [
@@ -133,12 +137,12 @@ class Lockstep:
                 )
                 for hospital, value in zip(roster.hospitals, case.values, strict=True)
             ]
-            mail: list[list[tuple[int, Parcel]]] = [[] for _ in steps]
-            self._post(roster, steps, special, mail)
+            mail: list[list[tuple[int, Inputs]]] = [[] for _ in steps]
+            self._post(roster, steps, faults, mail)
             states = tuple(step.state for step in steps)
             found = self._openings[key] = self._reached(roster, states, mail, 0, 0)
             if watch is not None:
-                watch(Round(special, ((),) * len(steps), tuple(steps), found))
+                watch(Round(faults, ((),) * len(steps), tuple(steps), found))
         return found
 
     def _may_decide(
@@ -149,12 +153,12 @@ class Lockstep:
         return self._judges.may_decide(hospital, tuple(self.values[each] for each in heard))
 
     def _round(
-        self, configuration: Configuration, special: Special, watch: Watch | None
+        self, configuration: Configuration, faults: RoundFaults, watch: Watch | None
     ) -> Configuration:
-        found = configuration.next.get(special)
+        found = configuration.next.get(faults)
         if found is not None and watch is None:
             return found
-        given, kept = self._sorted_mail(configuration, special)
+        given, kept = self._sorted_mail(configuration, faults)
         now_us = self._time_after(configuration, given)
         steps: list[Step | None] = []
         for state, parcels in zip(configuration.states, given, strict=True):
@@ -164,12 +168,12 @@ class Lockstep:
             state if step is None else step.state
             for state, step in zip(configuration.states, steps, strict=True)
         )
-        self._post(configuration.roster, steps, special, kept)
+        self._post(configuration.roster, steps, faults, kept)
         number = configuration.round_number + 1
         found = self._reached(configuration.roster, states, kept, now_us, number)
-        configuration.next[special] = found
+        configuration.next[faults] = found
         if watch is not None:
-            watch(Round(special, given, tuple(steps), found))
+            watch(Round(faults, given, tuple(steps), found))
         return found
 
     def _ended(self, configuration: Configuration, watch: Watch | None) -> Configuration:
@@ -186,26 +190,26 @@ class Lockstep:
         return configuration
 
     def _sorted_mail(
-        self, configuration: Configuration, special: Special
-    ) -> tuple[tuple[tuple[Parcel, ...], ...], list[list[tuple[int, Parcel]]]]:
+        self, configuration: Configuration, faults: RoundFaults
+    ) -> tuple[tuple[tuple[Inputs, ...], ...], list[list[tuple[int, Inputs]]]]:
         """What each instance is given in a round, and what keeps waiting for it."""
-        cut = special.cut
+        cut = faults.cut
         if not cut:
-            first = [(self._states.parcel(each),) for each in special.spread]
+            first = [(self._states.parcel(each),) for each in faults.spread]
             given = tuple(
                 (*may, *(parcel for _, parcel in waiting))
                 for may, waiting in zip_longest(first, configuration.mail, fillvalue=())
             )
             return given, [[] for _ in given]
-        passed: list[tuple[Parcel, ...]] = []
-        kept: list[list[tuple[int, Parcel]]] = []
+        passed: list[tuple[Inputs, ...]] = []
+        kept: list[list[tuple[int, Inputs]]] = []
         for waiting, side in zip(configuration.mail, cut, strict=True):
             passed.append(tuple(parcel for sender, parcel in waiting if cut[sender] == side))
             stay = [] if self._pace.loses else [item for item in waiting if cut[item[0]] != side]
             kept.append(stay)
         return tuple(passed), kept
 
-    def _time_after(self, configuration: Configuration, given: Sequence[tuple[Parcel, ...]]) -> int:
+    def _time_after(self, configuration: Configuration, given: Sequence[tuple[Inputs, ...]]) -> int:
         """When the next round is: soon if anything arrives, else when the next timer is due."""
         soon = configuration.now_us + self._round_us
         if any(given):
@@ -217,11 +221,11 @@ class Lockstep:
         self,
         roster: Roster,
         steps: Sequence[Step | None],
-        special: Special,
-        mail: list[list[tuple[int, Parcel]]],
+        faults: RoundFaults,
+        mail: list[list[tuple[int, Inputs]]],
     ) -> None:
         """Put what was said into the mail of everybody else."""
-        mutation = special.mutation
+        mutation = faults.mutation
         for sender, step in enumerate(steps):
             if step is None or not step.sent:
                 continue
@@ -229,7 +233,7 @@ class Lockstep:
                 item = (sender, self._states.carried(said))
                 other = item
                 if mutation is not None and mutation.sender == sender:
-                    lie = changed(step.sent, number, mutation, self.values)
+                    lie = _changed(step.sent, number, mutation, self.values)
                     other = (sender, self._states.carried(lie))
                 for peer in roster.peers[sender]:
                     turned = mutation is not None and mutation.receiver in (None, peer)
@@ -239,14 +243,15 @@ class Lockstep:
         self,
         roster: Roster,
         states: tuple[State, ...],
-        mail: Sequence[Sequence[tuple[int, Parcel]]],
+        mail: Sequence[Sequence[tuple[int, Inputs]]],
         now_us: int,
         number: int,
     ) -> Configuration:
         fields = (roster, states, tuple(map(tuple, mail)), now_us, number)
         found = self._configurations.get(fields)
         if found is None:
-            violation = violation_of(states, roster.names, roster.honest)
+            twins = [state for index, state in enumerate(states) if index not in roster.honest]
+            violation = violation_of([states[index] for index in roster.honest], twins)
             found = self._configurations[fields] = Configuration(*fields, violation)
         return found
 
@@ -255,3 +260,25 @@ def _said_in(case: Case, number: int) -> Mutation | None:
     """The mutation of what is said in a round, if the case has one there."""
     mutation = case.mutation
     return mutation if mutation is not None and mutation.round_number == number else None
+
+
+def _changed(
+    sent: Sequence[Outgoing], number: int, mutation: Mutation, values: Sequence[Digest]
+) -> Outgoing:
+    """What is sent in the place of one of the statements that an instance sends in a round.
+
+    Args:
+        sent: Everything that it sends in that round.
+        number: Which of them it is, from 0.
+        mutation: Says which of them is changed, and how.
+        values: The values that may replace each other.
+    """
+    said = sent[number]
+    if mutation.variant % len(sent) != number:
+        return said
+    lie = mutated(said.statement, _always(said.node), values, mutation.variant, "")
+    return replace(said, statement=lie)
+
+
+def _always(hospital: NodeId) -> Mutate:
+    return Mutate.model_validate({"kind": "mutate", "hospital": hospital, "probability": 1.0})

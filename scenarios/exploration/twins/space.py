@@ -8,18 +8,17 @@ on side 0 throughout, since the sides have no names.
 
 Exchanging names is exact but for two things, which `Bounds.symmetry` can switch on: the order in
 which the messages of a round are handed over, and whom SCP's lots make a leader in later rounds.
+
+Multisets are numbered as in Knuth, The Art of Computer Programming 4A, section 7.2.1.3.
 """
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import product
-from math import prod
+from math import comb, prod
 
-from .case import CUTS_MAX, SPAN_MAX, VALUES, VARIANTS, Case, Mutation, canonical
-from .errors import ExplorationError
-from .multisets import multiset, multiset_count
-from .symmetry import interchangeable
-from .system import System
+from ..system import VALUES, ExplorationError, System, interchangeable
+from .case import CUTS_MAX, SPAN_MAX, VARIANTS, Case, Mutation, canonical
 
 _PRIMARIES = 3
 """Views of PBFT whose primaries are told apart; later ones are hardly ever reached."""
@@ -253,3 +252,39 @@ class Space:
             if each not in (hospital, self._count + setting.twins.index(hospital))
         ]
         return Mutation(round_number, liars[sender], (None, *peers)[receiver], variant)
+
+
+def multiset_count(size: int, kinds: int) -> int:
+    """How many multisets of a size there are."""
+    return comb(kinds + size - 1, size)
+
+
+def multiset(rank: int, size: int, kinds: int) -> tuple[int, ...]:
+    """The multiset of a number, ascending; kinds are numbered from 0.
+
+    Args:
+        rank: From 0 to below ``multiset_count(size, kinds)``.
+        size: How many elements it has.
+        kinds: How many kinds there are.
+    """
+    chosen: list[int] = []
+    bound = kinds + size - 1
+    for left in range(size, 0, -1):
+        # A multiset a1 <= a2 <= ... is the combination a1 < a2 + 1 < a3 + 2 < ...
+        highest = _highest(rank, left, bound)
+        rank -= comb(highest, left)
+        chosen.append(highest - (left - 1))
+        bound = highest
+    return tuple(reversed(chosen))
+
+
+def _highest(rank: int, size: int, bound: int) -> int:
+    """The largest number below ``bound`` of which ``comb(number, size)`` is at most ``rank``."""
+    low, high = size - 1, bound - 1
+    while low < high:
+        middle = (low + high + 1) // 2
+        if comb(middle, size) <= rank:
+            low = middle
+        else:
+            high = middle - 1
+    return low

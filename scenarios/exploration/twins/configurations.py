@@ -6,14 +6,13 @@ from dataclasses import dataclass, field
 from tclearn.consensus.messages import Begin, Justified
 from tclearn.crypto.keys.identity import NodeId
 
+from ...agreement.properties import Violation
 from .case import Cut, Mutation
-from .instance import Parcel
-from .states import State, Step
-from .verdict import Violation
+from .instance import Inputs, State, Step
 
 ROUNDS_PLAYED_MAX = 200
 """Rounds after which a case that goes on is left undecided."""
-Mail = tuple[tuple[int, Parcel], ...]
+Mail = tuple[tuple[int, Inputs], ...]
 """What waits for an instance: who sent it, and what; in the order in which it was said."""
 
 
@@ -82,7 +81,7 @@ class Configuration:
 
 
 @dataclass(frozen=True, slots=True)
-class Special:
+class RoundFaults:
     """What tells a round from one in which the network is whole and everybody honest."""
 
     cut: Cut = ()
@@ -93,7 +92,7 @@ class Special:
     """What each instance may decide from this round on, where that changes."""
 
 
-PLAIN = Special()
+PLAIN = RoundFaults()
 """A round of which nothing is to be said."""
 
 
@@ -101,9 +100,9 @@ PLAIN = Special()
 class Round:
     """What happened in a round, for whoever watches."""
 
-    special: Special
+    faults: RoundFaults
     """What was special about it."""
-    arrived: tuple[tuple[Parcel, ...], ...]
+    arrived: tuple[tuple[Inputs, ...], ...]
     """What each instance took in."""
     steps: tuple[Step | None, ...]
     """What each did; None if nothing happened to it."""

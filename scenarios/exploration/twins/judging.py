@@ -13,7 +13,7 @@ from tclearn.consensus.statements import Proposal, Verdict
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId
 
-from .system import System
+from ..system import System
 
 _SLOT = 1
 _CANDIDATE, _REJECTED, _ABSENT, _PREVIOUS = (
@@ -45,7 +45,7 @@ class Judges:
         return self._found[key]
 
     def _judged(self, hospital: NodeId, heard: tuple[Digest, ...]) -> tuple[Digest, ...]:
-        told = _Told()
+        told = _JustifiedValues()
         node = JudgingNode(hospital, self._trust, Timeouts(1, 1), told)
         verdict = Verdict(_SLOT, _CANDIDATE, accept=True, reason="", scores=())
         others = (each for each in self._hospitals if each != hospital)
@@ -60,7 +60,7 @@ class Judges:
         return tuple(told.values)
 
 
-class _Told:
+class _JustifiedValues:
     """In the place of an agreement: remembers what it is told."""
 
     def __init__(self) -> None:

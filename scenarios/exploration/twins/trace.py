@@ -1,35 +1,22 @@
 """A case in words: round by round who is cut from whom, who says what, who decides what."""
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Sequence
 
 from tclearn.consensus.messages import Receive
-from tclearn.consensus.proofs.forensics import convict
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.keys.identity import NodeId
 
-from ..runtime.protocols import protocol_kind
-from ..scenario.own_code import OwnCodeError
-from .case import VALUES, Case
+from ...scenario.own_code import OwnCodeError
+from ..findings import Trace, culprits_of
+from ..system import VALUES
+from ..wording import Namer, in_words, letters_of
+from .case import Case
 from .configurations import Configuration, Round
 from .lockstep import Lockstep
-from .verdict import Violation
-from .wording import Namer, in_words, letters_of
+from .search import violation_in
 
 
-@dataclass(frozen=True, slots=True)
-class Trace:
-    """What happened in a case."""
-
-    lines: tuple[str, ...]
-    """In words."""
-    end: Configuration
-    """Its last configuration."""
-    culprits: Mapping[NodeId, str]
-    """Hospitals that two statements of theirs convict, and how."""
-
-
-def trace(lockstep: Lockstep, case: Case) -> Trace:
+def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> Trace:
     """Play a case and write down what happens.
 
     Raises:
@@ -42,11 +29,13 @@ def trace(lockstep: Lockstep, case: Case) -> Trace:
         for line in _lines(lockstep, case, rounds):
             error.add_note(line)
         raise
-    lines = _lines(lockstep, case, rounds)
-    rule = protocol_kind(lockstep.system.protocol).contradicts
-    pairs = convict(_signed(rounds), rule)
-    culprits = {node: rule(*pair) or "" for node, pair in sorted(pairs.items())}
-    return Trace(tuple(lines), end, culprits)
+    return Trace(
+        lines=tuple(_lines(lockstep, case, rounds)),
+        violation=violation_in(end, case, lockstep, live=live),
+        undecided=tuple(end.roster.names[each] for each in end.undecided),
+        length=f"{end.round_number} rounds",
+        culprits=culprits_of(lockstep.system, _signed(rounds)),
+    )
 
 
 def _lines(lockstep: Lockstep, case: Case, rounds: Sequence[Round]) -> list[str]:
@@ -54,20 +43,6 @@ def _lines(lockstep: Lockstep, case: Case, rounds: Sequence[Round]) -> list[str]
     lines = _opening(case, rounds[0], name) if rounds else []
     for number, each in enumerate(rounds[1:], 1):
         lines += _round(each, rounds[number - 1].after, name)
-    return lines
-
-
-def conclusion(found: Trace, violation: Violation | None) -> list[str]:
-    """What is to be said at the end of a trace."""
-    lines: list[str] = []
-    if violation is not None:
-        lines.append(f"{violation.property.value} violated: {violation.reason}")
-    elif found.end.undecided:
-        late = _names(found.end.roster.names, found.end.undecided)
-        lines.append(f"nothing violated; {late} did not decide in {found.end.round_number} rounds")
-    else:
-        lines.append(f"nothing violated; decided after {found.end.round_number} rounds")
-    lines += [f"{node} convicts itself: {reason}" for node, reason in found.culprits.items()]
     return lines
 
 
@@ -85,12 +60,12 @@ def _opening(case: Case, opened: Round, name: Namer) -> list[str]:
 
 
 def _round(played: Round, before: Configuration, name: Namer) -> list[str]:
-    after, special = played.after, played.special
+    after, faults = played.after, played.faults
     names = after.roster.names
     heading = f"round {after.round_number}, {after.now_us / 1_000_000:.2f} s: "
-    if special.cut:
+    if faults.cut:
         sides = [
-            _names(names, [each for each, side in enumerate(special.cut) if side == wanted])
+            _names(names, [each for each, side in enumerate(faults.cut) if side == wanted])
             for wanted in (0, 1)
         ]
         heading += " | ".join(sides)
@@ -98,7 +73,7 @@ def _round(played: Round, before: Configuration, name: Namer) -> list[str]:
         heading += "the network is whole"
     lines = [heading]
     may: dict[str, list[str]] = {}
-    for instance, justified in zip(names, special.spread, strict=False):
+    for instance, justified in zip(names, faults.spread, strict=False):
         may.setdefault(", ".join(name(each.value) for each in justified), []).append(instance)
     for values, who in may.items():
         lines.append(f"  {'everybody' if len(may) == 1 else ', '.join(who)} may decide {values}")
@@ -121,7 +96,7 @@ def _happened(played: Round, before: Configuration | None, name: Namer) -> list[
         if step.state.decided is not None and earlier is None:
             acts.setdefault(f"{name(step.state.decided)} is decided by", []).append(names[index])
     lines = [f"  {act} {', '.join(who)}" for act, who in acts.items()]
-    mutation = played.special.mutation
+    mutation = played.faults.mutation
     if mutation is not None:
         receiver = "everybody" if mutation.receiver is None else names[mutation.receiver]
         lines.append(f"  {names[mutation.sender]} lies to {receiver}: {_lie(played, name)}")
@@ -130,7 +105,7 @@ def _happened(played: Round, before: Configuration | None, name: Namer) -> list[
 
 def _lie(played: Round, name: Namer) -> str:
     """The changed statement, as it waits for its receivers."""
-    mutation = played.special.mutation
+    mutation = played.faults.mutation
     step = None if mutation is None else played.steps[mutation.sender]
     if mutation is None or step is None:
         return "it says nothing in this round"

@@ -1,29 +1,25 @@
 """Case after case, in order or drawn by lot, until a violation or a limit."""
 
-import gc
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from itertools import islice
 
 from tclearn.crypto.digest import digest
 
-from ..errors import ScenarioError
-from ..scenario.own_code import OwnCodeError
-from ..scenario.units import parse_duration
-from .case import Case
+from ...agreement.properties import Property, Violation, invalid_decision
+from ...agreement.run import without_collector
+from ...agreement.shrinking import shrink
+from ...scenario.own_code import OwnCodeError
+from ..findings import Found
+from ..limits import Limit
+from .case import Case, smaller_cases
 from .configurations import Configuration
-from .errors import ExplorationError
 from .lockstep import Lockstep
-from .shrinking import shrunk
 from .space import Space
-from .verdict import Property, Violation, invalid
 
 BATCH = 4096
 """Cases that are sorted before they are played, so that neighbours have more in common."""
-CASES_MAX = 10**12
-"""The most cases that a limit may name."""
 FAIR_BATCH = 32
 """The same under a limit of time, which is looked at between batches only: what a limit cut off of
 a sorted batch would be no fair draw."""
@@ -32,17 +28,7 @@ _SHOWN_EVERY = 64
 
 
 @dataclass(frozen=True, slots=True)
-class Limit:
-    """When to stop, besides at a violation."""
-
-    cases: int | None = None
-    """After so many cases."""
-    seconds: float | None = None
-    """After so much time."""
-
-
-@dataclass(frozen=True, slots=True)
-class Coverage:
+class CaseCount:
     """How much was explored."""
 
     size: int
@@ -56,47 +42,16 @@ class Coverage:
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
-    """A violation."""
-
-    violation: Violation
-    """What went wrong in the smallest case."""
-    case: Case
-    """The smallest case that was found to show it."""
-    first: Case
-    """The case in which it was seen first."""
-
-
-@dataclass(frozen=True, slots=True)
 class Report:
     """What came out of an exploration."""
 
-    coverage: Coverage
+    coverage: CaseCount
     """How much was explored."""
-    found: Found | None
+    found: Found[Case] | None
     """The first violation."""
 
 
-def parse_limit(text: str) -> Limit:
-    """Read a number of cases or a duration.
-
-    Raises:
-        ExplorationError: It is neither.
-    """
-    digits = text.replace(",", "")
-    if digits.isascii() and digits.isdigit():
-        if int(digits) > CASES_MAX:
-            raise ExplorationError(f"--limit: expected at most {CASES_MAX:,} cases, found {text}")
-        return Limit(cases=int(digits))
-    try:
-        return Limit(seconds=parse_duration(text) / 1_000_000)
-    except ScenarioError:
-        raise ExplorationError(
-            f"--limit: expected a number of cases or a duration such as '30 s', found '{text}'"
-        ) from None
-
-
-def judged(
+def violation_in(
     configuration: Configuration, case: Case, lockstep: Lockstep, *, live: bool
 ) -> Violation | None:
     """What went wrong in a case that was played.
@@ -112,7 +67,7 @@ def judged(
     roster = configuration.roster
     who = range(len(case.values)) if lockstep.free else roster.honest
     justified = {lockstep.values[case.values[each]] for each in who}
-    wrong = invalid(configuration.states, roster.names, roster.honest, justified)
+    wrong = invalid_decision([configuration.states[each] for each in roster.honest], justified)
     if wrong is None and live and configuration.undecided:
         late = ", ".join(roster.names[each] for each in configuration.undecided)
         return Violation(Property.TERMINATION, f"{late} did not decide in a whole network")
@@ -126,7 +81,7 @@ def search(
     *,
     live: bool = False,
     stop: Callable[[], bool] = lambda: False,
-    show: Callable[[Coverage], None] = lambda _: None,
+    show: Callable[[CaseCount], None] = lambda _: None,
 ) -> Report:
     """Play the cases of a space until one shows a violation, or a limit is reached.
 
@@ -141,18 +96,18 @@ def search(
     Raises:
         OwnCodeError: A user's protocol went wrong; with the smallest case in which it does.
     """
-    coverage = Coverage(space.size)
-    ends = None if limit.seconds is None else time.monotonic() + limit.seconds
+    coverage = CaseCount(space.size)
+    time_is_up = limit.timer()
     began, explored, undecided = time.process_time(), 0, 0
-    found: Found | None = None
+    found: Found[Case] | None = None
 
-    def reached() -> Coverage:
+    def reached() -> CaseCount:
         spent = time.process_time() - began
         return replace(coverage, explored=explored, undecided=undecided, seconds=spent)
 
-    with _collector_off():
+    with without_collector():
         for case in _cases(space, lockstep.system.seed, limit):
-            late = explored % FAIR_BATCH == 0 and ends is not None and time.monotonic() >= ends
+            late = explored % FAIR_BATCH == 0 and time_is_up()
             if stop() or late:
                 break
             try:
@@ -160,7 +115,7 @@ def search(
             except OwnCodeError as error:
                 raise _in_smallest(case, error, lockstep) from None
             explored += 1
-            violation = judged(configuration, case, lockstep, live=live)
+            violation = violation_in(configuration, case, lockstep, live=live)
             if violation is not None:
                 coverage = reached()
                 found = _smallest(case, violation, lockstep, live=live)
@@ -185,17 +140,17 @@ def _in_smallest(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnCode
                 return True
         return False
 
-    last.case = str(shrunk(case, fails))
+    last.case = str(shrink(case, smaller_cases, fails))
     return last
 
 
-def _smallest(case: Case, violation: Violation, lockstep: Lockstep, *, live: bool) -> Found:
+def _smallest(case: Case, violation: Violation, lockstep: Lockstep, *, live: bool) -> Found[Case]:
     def violates(smaller: Case) -> bool:
-        seen = judged(lockstep.play(smaller), smaller, lockstep, live=live)
+        seen = violation_in(lockstep.play(smaller), smaller, lockstep, live=live)
         return seen is not None and seen.property is violation.property
 
-    least = shrunk(case, violates)
-    reason = judged(lockstep.play(least), least, lockstep, live=live)
+    least = shrink(case, smaller_cases, violates)
+    reason = violation_in(lockstep.play(least), least, lockstep, live=live)
     return Found(reason or violation, least, case)
 
 
@@ -224,18 +179,6 @@ def _drawn(size: int, seed: int, count: int | None) -> Iterator[int]:
         if (number := lot % size) not in drawn:
             drawn.add(number)
             yield number
-
-
-@contextmanager
-def _collector_off() -> Iterator[None]:
-    """Keep Python's collector from looking again and again at what is kept."""
-    before = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if before:
-            gc.enable()
 
 
 def decision_rounds(lockstep: Lockstep) -> int:

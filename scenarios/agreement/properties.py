@@ -1,0 +1,91 @@
+"""The properties of agreement, shared by trials and by every search of the exploration.
+
+`checker.Checker` follows a trial event by event. A search returns to earlier states, so it checks
+states instead, with `violation_of` and `invalid_decision`.
+"""
+
+from collections.abc import Container, Sequence, Set
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Protocol
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+
+
+class Property(StrEnum):
+    """What is checked. An honest instance is one that follows the protocol."""
+
+    AGREEMENT = "agreement"
+    """No two honest instances decide different values in one slot."""
+    VALIDITY = "validity"
+    """A value that an honest instance decides was justified at some honest instance."""
+    SINGLE_DECISION = "single-decision"
+    """No honest instance decides a slot twice. Studies and searches report it as consistency."""
+    CONSISTENCY = "consistency"
+    """No honest instance signs two statements that would convict it."""
+    COMMIT_AFTER_PREPARE = "commit-after-prepare"
+    """SCP, in trials: no honest instance accepts the commit of a ballot that none has prepared."""
+    TERMINATION = "termination"
+    """Correct instances that the faulty ones do not block decide once the network has healed."""
+
+
+@dataclass(frozen=True, slots=True)
+class Violation:
+    """A property that does not hold."""
+
+    property: Property
+    """The property."""
+    reason: str
+    """One sentence."""
+
+
+class Observed(Protocol):
+    """The part of an instance's state that is checked."""
+
+    @property
+    def hospital(self) -> NodeId:
+        """The hospital that runs the instance."""
+
+    @property
+    def decided(self) -> Digest | None:
+        """Its first decision."""
+
+    @property
+    def accused(self) -> Set[NodeId]:
+        """The hospitals that it has accused of contradicting themselves."""
+
+    @property
+    def broken(self) -> str | None:
+        """A sentence on the rule that it broke by itself, if it broke one."""
+
+
+def violation_of(honest: Sequence[Observed], twins: Sequence[Observed] = ()) -> Violation | None:
+    """The first violation of agreement or consistency.
+
+    Twins run the protocol too, so their nodes must neither fail nor accuse an honest hospital.
+    """
+    instances = (*honest, *twins)
+    for each in instances:
+        if each.broken is not None:
+            return Violation(Property.CONSISTENCY, each.broken)
+    decided = [each for each in honest if each.decided is not None]
+    for each in decided[1:]:
+        if each.decided != decided[0].decided:
+            reason = f"{decided[0].hospital} and {each.hospital} decided differently"
+            return Violation(Property.AGREEMENT, reason)
+    hospitals = {each.hospital for each in honest}
+    for each in instances:
+        if wronged := each.accused & hospitals:
+            reason = f"{each.hospital} accuses {min(wronged)}, who is honest"
+            return Violation(Property.CONSISTENCY, reason)
+    return None
+
+
+def invalid_decision(honest: Sequence[Observed], justified: Container[Digest]) -> Violation | None:
+    """The first violation of validity, given the values justified at any honest instance."""
+    for each in honest:
+        if each.decided is not None and each.decided not in justified:
+            reason = f"{each.hospital} decided a value that was justified at no honest hospital"
+            return Violation(Property.VALIDITY, reason)
+    return None

@@ -1,0 +1,14 @@
+"""The twins search: faulty hospitals run twice under one key, while the network is partitioned.
+
+    case            one case, its textual id, and the cases that are smaller
+    space           all cases, numbered
+    instance        the host of a run, with each of its steps computed once
+    judging         the values that each instance may decide
+    configurations  the state of a case between two rounds
+    lockstep        plays a case round by round
+    search          plays cases until a violation or a limit
+    trace           describes a case
+
+Source: Bano et al., Twins: BFT Systems Made Robust (OPODIS 2021); Winter et al., Randomized Testing
+of Byzantine Fault Tolerant Algorithms (OOPSLA 2023).
+"""
