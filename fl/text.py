@@ -1,30 +1,54 @@
-"""The one form of text that people typed: names, values, cells and headers.
+"""Normalises text that people typed: names, values, cells and headers.
 
-The same word is stored in several ways: `è` as one character or as two, a space that may not break
-a line, one that nobody sees at the end of a cell. What is compared has one form. Paths, keys,
-signed text and what is digested keep their bytes.
+The same word is stored in several ways: `è` as one character or two, with a no-break space, with a
+trailing space. Text is normalised before it is compared. Paths, cryptographic keys, signed text and
+digested bytes are never normalised.
 """
 
+import re
 import unicodedata
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 _SPACES: Final = "".join(map(chr, (0xA0, 0x1680, *range(0x2000, 0x200B), 0x202F, 0x205F, 0x3000)))
-_UNSEEN: Final = "\u00ad\u200b\u2060\ufeff"
-"""Characters without a width: places to break a line, and byte-order marks inside a text."""
+_UNSEEN: Final = "\u00ad\u200b\u200e\u200f\u2060\ufeff"
+"""Characters without a width: optional line breaks, direction marks and byte-order marks."""
 _PLAIN: Final = str.maketrans(_SPACES, " " * len(_SPACES), _UNSEEN)
+_FORMULA: Final = re.compile(r"\s*[=+\-@].", re.DOTALL)
+_SIGNED_NUMBER: Final = re.compile(r"[+-][.,]?\d[\d.,' ]*([eE][+-]?\d+)?%?", re.ASCII)
 
 
 def formed(text: str) -> str:
-    """Return a text in its one form: NFC, every space a plain one, and none around it."""
+    """Return text in NFC, with plain spaces only and none around it."""
     if text.isascii():
         return text.strip()
     return unicodedata.normalize("NFC", text.translate(_PLAIN)).strip()
 
 
 def folded(text: str) -> str:
-    """Return what two words have in common that differ in case, spaces or a final period."""
-    return " ".join(formed(text).casefold().replace("_", " ").split()).rstrip(". ")
+    """Return a key that ignores case, letter width, spacing and a final period."""
+    plain = unicodedata.normalize("NFKC", formed(text)).casefold()
+    return " ".join(plain.replace("_", " ").split()).rstrip(". \0")
+
+
+def alike(texts: Iterable[str]) -> list[tuple[str, ...]]:
+    """Return the groups of names that differ only in what `folded` ignores."""
+    groups: dict[str, set[str]] = {}
+    for text in texts:
+        groups.setdefault(folded(text), set()).add(text)
+    return [tuple(sorted(group)) for group in groups.values() if len(group) > 1]
+
+
+def spreadsheet_cell(value: object) -> object:
+    """Return a CSV cell, with an apostrophe before text that a spreadsheet would evaluate."""
+    if isinstance(value, str) and _FORMULA.match(value) and not _SIGNED_NUMBER.fullmatch(value):
+        return f"'{value}"
+    return value
+
+
+def unescaped_cell(text: str) -> str:
+    """Undo `spreadsheet_cell`."""
+    return text[1:] if text.startswith("'") and _FORMULA.match(text, 1) else text
 
 
 def listed(names: Sequence[str]) -> str:

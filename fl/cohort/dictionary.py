@@ -12,7 +12,7 @@ import numpy as np
 
 from ..tables.gaps import MissingValues
 from .dataset import Dataset, Labels, Measurements, Rows
-from .oddities import of_categories, of_numbers, of_sites
+from .oddities import of_categories, of_classes, of_numbers, of_site_names, of_sites
 from .spec import TableSpec
 
 if TYPE_CHECKING:
@@ -108,7 +108,7 @@ def dictionary_of(
         elif all(name in table.names for table in tables):
             found = together([names_in(table.cells(name), spec.gaps(name)) for table in tables])
             entry = _names(name, roles.get(name, "dropped"), found.codes, found.texts, by_site)
-            entries.append(_with_classes(entry, spec))
+            entries.append(_with_remarks(entry, spec))
     return Dictionary(tuple(entries), dataset.remarks)
 
 
@@ -155,9 +155,7 @@ def _names(
     def counted(rows: Labels) -> Values:
         missing = int((rows < 0).sum())
         if role == "patient" or (role == "dropped" and len(texts) > NAMES_MAX):
-            return Values(
-                missing
-            )  # who they are, or what was written of them, is nobody's business
+            return Values(missing)  # ids and free text may identify patients
         counts = np.bincount(rows[rows >= 0], minlength=len(texts))
         most = np.argsort(-counts, kind="stable")[:NAMES_MAX]
         names = {texts[index]: int(counts[index]) for index in most if counts[index]}
@@ -167,17 +165,22 @@ def _names(
     return Entry(name, role, "names", len(texts), counted(codes), sites=sites)
 
 
-def _with_classes(entry: Entry, spec: TableSpec) -> Entry:
-    """Say which values are which class, where some are one."""
-    if entry.role != "outcome" or not spec.positive:
+def _with_remarks(entry: Entry, spec: TableSpec) -> Entry:
+    """Add the remarks on sites and outcome, such as which values count as positive."""
+    if entry.role == "site" and not spec.merge:
+        return replace(entry, remarks=tuple(of_site_names(list(entry.values.names))))
+    if entry.role != "outcome":
         return entry
+    if not spec.positive:
+        return replace(entry, remarks=tuple(of_classes(entry.values.names)))
     positive = MissingValues(spec.positive)
     classes = {
         which: ", ".join(repr(name) for name in entry.values.names if (name in positive) is sign)
         for which, sign in (("positive", True), ("negative", False))
     }
+    by_site = {site: values.names for site, values in entry.sites.items()}
     said = "; ".join(f"{which}: {names}" for which, names in classes.items())
-    return replace(entry, remarks=(said,))
+    return replace(entry, remarks=(said, *of_sites(by_site)))
 
 
 def _with_gap_words(entry: Entry, dataset: Dataset, tables: "Sequence[Table]") -> Entry:

@@ -10,8 +10,8 @@ from typing import Final
 import numpy as np
 
 from ..tables.gaps import as_number, is_usual
-from ..tables.names import alike
-from .dataset import Labels, Measurements
+from ..text import alike
+from .dataset import Dataset, Labels, Measurements
 
 ROWS_MAX: Final = 20_000
 """Rows by which it is judged whether a column tells the outcome."""
@@ -39,14 +39,16 @@ def of_numbers(
     present = column[~np.isnan(column)]
     values, counts = np.unique(present, return_counts=True)
     if len(values) <= 1:
-        yield "has one value in all rows"
+        yield "has one value in all rows" if len(values) else "has no value: drop it"
         return
     whole = bool((values == np.floor(values)).all())
     if whole and len(values) == len(present):
-        if len(present) > 2 and abs(np.diff(present)).max() == 1:
+        if len(present) > 2 and (np.diff(present) > 0).mean() in (0, 1):
             yield "counts the rows: drop it unless it measures something"
-        elif _ID.search(name.lower()):
+        elif _ID.search(re.sub("(?<=[a-z])(?=[A-Z])", " ", name).lower()):
             yield "is another number in each row: an id? drop it"
+    elif whole and len(values) > len(present) / CODES_MAX and re.search(r"(?i)(\b|_)id$", name):
+        yield "looks like an id: name it under data.patient, or drop it"
     elif whole and 2 < len(values) <= CODES_MAX and values[-1] < 100:
         yield (
             f"holds the numbers {', '.join(f'{value:g}' for value in values)} only: if they are "
@@ -71,8 +73,7 @@ def of_numbers(
 
 def of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterator[str]:
     """Say what looks odd in categories; a code below 0 is a missing one."""
-    for group in alike(names):
-        yield f"{_listed(group)} differ in spelling only, and are {len(group)} categories"
+    yield from _spellings(names, "categories")
     numbers = [name for name in names if as_number(name) is not None]
     if len(numbers) > CODES_MAX and len(numbers) > len(names) / 2:
         yield f"{len(numbers)} of its {len(names)} categories are numbers: is it a measurement?"
@@ -90,6 +91,37 @@ def of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterat
         yield _alone(told)
 
 
+def of_classes(counts: Mapping[str, int]) -> Iterator[str]:
+    """Remark on classes that may be a code for an unknown outcome, or a typing error."""
+    for name, count in counts.items():
+        number = as_number(name)
+        if len(counts) > 2 and number in _SENTINELS and str(number - 1) not in counts:
+            yield f"{name!r} is a class: if it means unknown, add it to data.missing.where"
+        elif count == 1:
+            yield f"the class {name!r} has one row: a typing error, or a row of totals?"
+
+
+def of_site_names(names: Sequence[str]) -> Iterator[str]:
+    """Remark on sites that may be one."""
+    return _spellings(names, "sites")
+
+
+def warnings_of(dataset: Dataset) -> Iterator[str]:
+    """Yield what a run must not hide: skipped parts of files, and names that may be misread."""
+    yield from dataset.remarks
+    yield from of_site_names(dataset.site_names)
+    counts = np.bincount(dataset.labels, minlength=len(dataset.class_names)).tolist()
+    yield from of_classes(dict(zip(dataset.class_names, counts, strict=True)))
+    for index, names in dataset.categories.items():
+        for remark in _spellings(names, "categories"):
+            yield f"{dataset.feature_names[index]}: {remark}"
+
+
+def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
+    for group in alike(names):
+        yield f"{_listed(group)} differ in spelling only, and are {len(group)} {what}"
+
+
 def of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
     """Say which site uses none of the categories of the others."""
     for site, own in names.items():
@@ -100,12 +132,14 @@ def of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
 
 
 def _sentinel(values: Measurements, counts: Labels, at: int) -> float | None:
-    """Return the least or largest value if it is repeated and far from all others."""
+    """Return the least or largest value if it looks like a code for a missing value."""
     value, others = float(values[at]), values[1:] if at == 0 else values[:-1]
+    nearest, spread = float(others[at]), float(others[-1] - others[0])
+    if value in _SENTINELS and spread and abs(nearest - value) > max(spread / 2, 1):
+        return value
     if counts[at] < 2 or len(others) < CODES_MAX:
         return None
-    nearest, spread = float(others[at]), float(others[-1] - others[0])
-    if value in _SENTINELS and abs(nearest - value) > spread / 2:
+    if value in _SENTINELS and value < 0 <= nearest:
         return value
     # A living patient's cholesterol is not 0, where the least of the others is 85.
     is_zero = value == 0 == at and nearest > float(np.median(others)) / 4

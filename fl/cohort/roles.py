@@ -4,21 +4,23 @@ An outcome that nobody knows is no negative one, and patients without a number a
 """
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 import numpy as np
 
 from ..errors import DataError
 from ..tables.cells import names_in, text_at, whole_numbers
-from ..tables.gaps import CLASSES_TOO, MissingValues, as_number, is_usual
-from ..tables.names import Names, alike, indexed, renamed, together
+from ..tables.gaps import MissingValues, as_number, is_usual, may_be_name
+from ..tables.names import Names, indexed, renamed, together
 from ..tables.table import Table, is_text
-from ..text import folded, shown
+from ..text import alike, shown
 from .dataset import Labels
 from .spec import TableSpec
 
 CLASS_COUNT_MAX: Final = 256
+
+_PLACEHOLDER_FACTOR: Final = 5
 
 _ROUNDED: Final = re.compile(r"\d([.,]\d+)?E\+\d+", re.IGNORECASE)
 """A long number as a spreadsheet shows it, and saves it in a text file."""
@@ -40,13 +42,13 @@ def classes(
     """
     name, where = spec.label, f"{tables[0].path}, column {spec.label!r}"
     found = _complete(tables, name, spec, MissingValues((*spec.positive, *spec.negative)))
+    if spec.positive:
+        return _positive(where, found, spec)
     for group in alike([text for text in found.texts if as_number(text) is None]):
         said = " and ".join(map(shown, group))
         raise DataError(f"{where}: the classes {said} differ in spelling only; write them alike")
     if places is not None:
         _check_one_form(where, found, places, site_names)
-    if spec.positive:
-        return _positive(where, found, spec)
     found = indexed(where, found)
     if len(found.texts) < 2:
         raise DataError(
@@ -66,14 +68,14 @@ def sites(tables: Mapping[str, Table], spec: TableSpec) -> tuple[Labels | None, 
     Raises:
         DataError: A site is missing, or one that is merged does not occur.
     """
+    merged = {old: new for new, names in spec.merge.items() for old in names}
     if spec.site is not None:
-        found = _complete(list(tables.values()), spec.site, spec, MissingValues(()))
+        found = _complete(list(tables.values()), spec.site, spec, MissingValues(merged))
     elif len(tables) > 1:
         lengths = [len(table) for table in tables.values()]
         found = Names(np.repeat(np.arange(len(tables)), lengths), tuple(tables), ())
     else:
         return None, ()
-    merged = {old: new for new, names in spec.merge.items() for old in names}
     unknown = sorted(merged.keys() - set(found.texts))
     if unknown:
         raise DataError(f"data.merge: there is no site {unknown[0]!r}")
@@ -103,8 +105,22 @@ def patients(
     whose = np.concatenate(found)
     if places is not None:
         _check_one_site(tables, name, whose, places, site_names)
-    remark = f"{alone} rows have no {name!r}; each counts as a patient of its own"
-    return whose, (remark,) if alone else ()
+    remarks = list(_placeholder(tables, name, whose))
+    if alone:
+        remarks.append(f"{alone} rows have no {name!r}; each counts as a patient of its own")
+    return whose, tuple(remarks)
+
+
+def _placeholder(tables: Sequence[Table], name: str, whose: Labels) -> Iterator[str]:
+    """Remark on an id with far more rows than any other, such as 0 or 99999."""
+    counts = np.bincount(whose, minlength=2)
+    second, most = np.partition(counts, -2)[-2:]
+    if most >= _PLACEHOLDER_FACTOR * second:
+        table, row = _place(tables, int((whose == counts.argmax()).argmax()))
+        yield (
+            f"{name}: {shown(text_at(table.cells(name), row))} has {most} rows and no other "
+            f"patient more than {second}: if it means unknown, add it to data.missing.where"
+        )
 
 
 def _numbered(table: Table, name: str, gaps: MissingValues) -> tuple[Labels, int]:
@@ -149,7 +165,7 @@ def _complete(tables: Sequence[Table], name: str, spec: TableSpec, sure: Missing
     suspect = [
         text
         for text in found.texts
-        if is_usual(text) and text not in sure and not (words and folded(text) in CLASSES_TOO)
+        if is_usual(text) and text not in sure and not (words and may_be_name(text, found.texts))
     ]
     if not suspect and not found.missing:
         return found
@@ -181,18 +197,21 @@ def _positive(where: str, found: Names, spec: TableSpec) -> tuple[Labels, tuple[
     unclear = {text: count for text, count in others.items() if text not in negative}
     sure = not spec.negative and (len(others) == 1 or _are_degrees(found.texts, positive))
     if unclear and not sure:
-        said = ", ".join(f"{shown(text)} ({count} rows)" for text, count in unclear.items())
+        first = list(unclear.items())[:12]
+        said = ", ".join(f"{shown(text)} ({count} rows)" for text, count in first)
         raise DataError(
-            f"{where}: {said} beside what is positive; list what is negative under "
-            f"data.label.negative, and what stands for no outcome under data.missing.values"
+            f"{where}: {said}: neither positive nor negative; list negative classes under "
+            f"data.label.negative, and unknown outcomes under data.missing.values"
         )
     return labels, ("negative", "positive")
 
 
 def _are_degrees(texts: Sequence[str], positive: MissingValues) -> bool:
-    """Whether classes are whole numbers without a gap between them, the positive ones on top."""
+    """Whether classes are consecutive grades from 0 or 1, of which the highest are positive."""
     numbers = sorted({value for text in texts if isinstance(value := as_number(text), int)})
-    if len(numbers) < len(texts) or numbers[-1] - numbers[0] >= len(numbers):
+    if len(numbers) < len(texts) or numbers[0] not in (0, 1):
+        return False
+    if numbers[-1] - numbers[0] >= len(numbers):
         return False
     chosen = [str(number) in positive for number in numbers]
     return chosen == sorted(chosen)
@@ -210,7 +229,8 @@ def _check_one_form(where: str, found: Names, places: Labels, site_names: Sequen
             return
     if len(kinds) == 2:
         raise DataError(
-            f"{where}: {kinds[True]!r} writes words, and {kinds[False]!r} numbers; write them alike"
+            f"{where}: {kinds[True]!r} writes words, and {kinds[False]!r} numbers; write them "
+            f"alike, or list both forms under data.label.positive and data.label.negative"
         )
 
 
@@ -227,7 +247,8 @@ def _check_one_site(
         raise DataError(
             f"{table.path}: patient {text} appears at {site_names[places[before[row]]]} and "
             f"{site_names[places[row]]} ({table.place(one)}, {second.place(other)}); give one "
-            f"of them another {name} or merge the sites"
+            f"of them another {name} or merge the sites, or add it to data.missing.where if it "
+            f"means unknown"
         )
 
 

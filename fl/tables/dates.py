@@ -1,7 +1,8 @@
 """Dates as people write them, read as days in an order that the scenario names."""
 
 import re
-from datetime import date
+from contextlib import suppress
+from datetime import UTC, date, datetime
 from typing import Final
 
 import numpy as np
@@ -13,10 +14,17 @@ from .rules import ORDERS, Order
 from .table import Column, is_text
 
 _DATE: Final = re.compile(
-    r"(\d{1,4})[-./ ](\d{1,2})[-./ ](\d{1,4})\.?"
+    r"(\d{1,4})[-./ ]+(\d{1,2})[-./ ]+(\d{1,4})\.?"
     r"(?:[T ]+(\d{1,2}):(\d{2})(?::(\d{2})(?:\.\d+)?)?Z?)?",
     re.ASCII,
 )
+_MONTHS: Final = (
+    *("january", "february", "march", "april", "may", "june", "july", "august", "september"),
+    *("october", "november", "december"),
+)
+_MONTH: Final = re.compile("|".join(f"({name}|{name[:3]})" for name in _MONTHS), re.IGNORECASE)
+_ISO: Final = re.compile(r"\d{4}-\d\d-\d\d", re.ASCII)
+_ANY_DATE: Final = re.compile(r"(\d\d?|\d{4})[-./ ]+\d\d?[-./ ]+(\d\d?|\d{4})([T ].*)?", re.ASCII)
 _PARTS: Final[dict[Order, tuple[int, int, int]]] = {
     "year-first": (0, 1, 2),
     "day-first": (2, 1, 0),
@@ -46,8 +54,14 @@ def days_of(column: Column, order: Order) -> Floats:
 
 
 def day_of(text: str, order: Order) -> float:
-    """Return the day of a date, and the part of it that has gone by; NaN if it is none."""
-    found = _DATE.fullmatch(text)
+    """Return days since 1970, or NaN if the text is no date; ISO 8601 is read in any order."""
+    if _ISO.match(text):
+        with suppress(ValueError):
+            time = datetime.fromisoformat(text)
+            return time.replace(tzinfo=time.tzinfo or UTC).timestamp() / 86_400
+    if (month_name := _MONTH.search(text)) and order != "year-first":
+        order = "day-first" if month_name.start() else "month-first"
+    found = _DATE.fullmatch(_in_digits(text))
     if found is None:
         return float("nan")
     year, month, day = (found.group(part + 1) for part in _PARTS[order])
@@ -65,6 +79,16 @@ def orders_of(texts: list[str]) -> list[Order]:
     """Return the orders in which all of some texts are dates."""
     return [
         order
-        for order in ORDERS
+        for order in (ORDERS[:1] if all(map(_ISO.match, texts)) else ORDERS)
         if texts and not any(np.isnan(day_of(text, order)) for text in texts)
     ]
+
+
+def looks_like_date(text: str) -> bool:
+    """Whether a text has the form of a date, even one that `day_of` cannot read."""
+    return bool(_ANY_DATE.fullmatch(_in_digits(text)))
+
+
+def _in_digits(text: str) -> str:
+    """Replace the English name of a month by its number."""
+    return _MONTH.sub(lambda name: f" {name.lastindex} ", text.replace(", ", " ")).strip()

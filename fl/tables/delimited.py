@@ -23,7 +23,7 @@ from pyarrow import csv as arrow_csv
 from ..errors import DataError
 from .encodings import as_utf8
 from .files import read_bytes
-from .header import ROWS_ABOVE_MAX, Row, header_of, name_in, names_of
+from .header import ROWS_ABOVE_MAX, Row, header_of, name_in, read_header
 from .leftovers import tidied
 from .rules import Sign
 from .table import ROW_COUNT_MAX, Column, Table, in_form
@@ -60,14 +60,14 @@ def read_delimited(
     stated = _STATED.match(data)
     start, line = (stated.end(), 1) if stated else (0, 0)
     separators = (stated.group(1).decode(),) if stated else _SEPARATORS
-    body, above = _layout([_Body(path, data, start, line, each) for each in separators], label)
-    remark, header_line = "", 0
+    body = _best_split([_Body(path, data, start, line, each) for each in separators], label)
+    remarks: tuple[str, ...] = ()
+    header_line = 0
     if not names:
-        header = body.head()[above]
-        names, header_line = names_of(path, header), header.line
-        body = _Body(path, data, header.end, header_line, body.separator)
-        if above:
-            remark = f"what stands above the names in line {header_line} is passed over"
+        head = body.head()
+        names, last, remarks = read_header(path, head, label)
+        header_line = head[last].line
+        body = _Body(path, data, head[last].end, header_line, body.separator)
     found, columns, line_of = body.read(tuple(names))
     table = Table(
         path=path,
@@ -78,7 +78,7 @@ def read_delimited(
         header_line=header_line,
         decimal=decimal,
         separator=body.separator,
-        remarks=(remark,) if remark else (),
+        remarks=remarks,
     )
     return tidied(table)
 
@@ -135,6 +135,7 @@ class _Body:
         columns = self._regular(len(names))
         if columns is None:
             return self._irregular(names)
+        self._check_length(len(columns[0]))
         unfinished = not self.data.endswith(b"\n")
         if self.data.count(b"\n", self.start) + unfinished == len(columns[0]):
             return names, columns, lambda row: self.line + row + 1
@@ -145,9 +146,15 @@ class _Body:
 
         return names, columns, lambda row: lines()[row]
 
+    def _check_length(self, row_count: int) -> None:
+        if row_count > ROW_COUNT_MAX:
+            raise DataError(f"{self.path}: more than {ROW_COUNT_MAX} rows; take fewer")
+
     def _regular(self, width: int) -> Sequence[Column] | None:
         """Return the columns as Arrow reads them; None where a row is no plain one."""
         quotes = self.data.find(b'"', self.start) >= 0
+        if quotes and self.data.count(b'"', self.start) % 2:
+            return None  # Arrow would read the rest of the file as one cell
         between = re.escape(self.separator.encode()) + rb'\r\n"'
         if quotes and re.compile(rb'[^%b]"[^%b]' % (between, between)).search(
             self.data, self.start
@@ -179,8 +186,7 @@ class _Body:
             rows = chain((first,), rows)
         while block := list(islice(rows, _ROWS_AT_ONCE)):
             lines.extend(row.line for row in block)
-            if len(lines) > ROW_COUNT_MAX:
-                raise DataError(f"{self.path}: more than {ROW_COUNT_MAX} rows; take fewer")
+            self._check_length(len(lines))
             cells = [self._fitted(row, width) for row in block]
             blocks.append([arrow.array(each, arrow.string()) for each in zip(*cells, strict=True)])
         if not blocks:
@@ -201,18 +207,16 @@ class _Body:
         return cells[:width]
 
 
-def _layout(bodies: Sequence[_Body], label: str) -> tuple[_Body, int]:
-    """Return the rows as the right separator cuts them, and which of them holds the names.
+def _best_split(bodies: Sequence[_Body], label: str) -> _Body:
+    """Choose the separator that yields the label column, or else the most columns."""
 
-    By it the names have the label, or else there are the most of them.
-    """
+    def fit(body: _Body) -> tuple[bool, int]:
+        head = body.head()
+        cells = head[header_of(head, label)].cells
+        return bool(label) and label in map(name_in, cells), len(cells)
 
-    def fits(found: tuple[_Body, int]) -> tuple[bool, int]:
-        body, index = found
-        cells = [cell for cell in map(name_in, body.head()[index].cells) if cell]
-        return label in cells, len(cells)
-
-    read = [(body, header_of(head, label)) for body in bodies if (head := body.head())]
-    if not read:
+    readable = [body for body in bodies if body.head()]
+    if not readable:
+        next(bodies[0].rows(), None)  # raises if the quotes are at fault
         raise DataError(f"{bodies[0].path}: the file is empty; give it a header row and data rows")
-    return max(read, key=fits)
+    return max(readable, key=fit)

@@ -19,6 +19,11 @@ _MARKS: Final = (  # of UTF-32 first: its mark begins with that of UTF-16
 _LIKELY: Final = ("cp1252", "cp1250", "cp1253", "cp1251", "cp1254", "cp932", "gb18030")
 """What Windows saves text in: Western and Central Europe, Greek, Cyrillic, Turkish, Japanese,
 Chinese."""
+_NOT_TEXT: Final = {
+    b"PK\x03\x04": "a workbook or ZIP archive; name it .xlsx, or unpack it",
+    b"\xd0\xcf\x11\xe0": "an old or encrypted Excel workbook; save it as .xlsx or CSV",
+    b"\x1f\x8b": "a gzip archive; unpack it",
+}
 _PROPOSED_MAX: Final = 3
 _HEAD_BYTES: Final = 1000
 
@@ -37,7 +42,14 @@ def as_utf8(path: Path, data: bytes, declared: str | None) -> bytes:
     for mark, encoding in _MARKS:
         if data.startswith(mark):
             return _decoded(path, data[len(mark) :], encoding)
+    for start, kind in _NOT_TEXT.items():
+        if data.startswith(start):
+            raise DataError(f"{path}: expected text, found {kind}")
     if declared is not None:
+        # One site may have saved UTF-8. Text in another encoding is hardly ever valid as UTF-8.
+        with suppress(UnicodeDecodeError):
+            if not data.decode().isascii() and b"\0" not in data:
+                return data
         return _decoded(path, data, declared)
     head = data[:_HEAD_BYTES]
     for encoding, zeros in (("utf-16-le", head[1::2]), ("utf-16-be", head[::2])):
@@ -72,7 +84,7 @@ def _advice(path: Path, data: bytes, start: int) -> str:
     where = f"{path}, line {line}: byte 0x{data[start]:02x} is not UTF-8"
     readings = list(_readings(_word(data, start)))[:_PROPOSED_MAX]
     if not readings:
-        return f"{where}; save the file as UTF-8 (Excel: CSV UTF-8)"
+        return f"{where}; save the file as UTF-8 (Excel: CSV UTF-8), or try data.encoding: cp1252"
     said = " or ".join(f"{word!r} (data.encoding: {encoding})" for encoding, word in readings)
     return f"{where}; it reads {said}: say which, or save the file as UTF-8 (Excel: CSV UTF-8)"
 

@@ -1,29 +1,14 @@
 """Words that stand for a missing value: those that people use, and those that a file declares."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Final
 
 from ..text import folded
 
 USUAL: Final = frozenset(
-    {
-        "",
-        "?",
-        "??",
-        "-",
-        "--",
-        "---",
-        "\u2013",
-        "\u2014",
-        ".",
-        "..",
-        "...",
-        "*",
-        "/",
-        "none",
-        "null",
-    }
+    {"", "?", "??", "???", "-", "--", "---", "\u2013", "\u2014", "*", "/", "none", "null", "\\n"}
+    | {"n. a", "k. a", "#nv", "#wert!", "#valeur!", "#n/d", "not stated", "not reported"}
     | {"nil", "(null)", "<na>", "na", "n/a", "n.a", "n a", "nan", "nd", "n.d", "n/d", "k.a", "unk"}
     | {"unknown", "not known", "not available", "not done", "not measured", "not recorded"}
     | {"not applicable", "no data", "missing", "undefined", "pending", "tbd", "to be determined"}
@@ -45,6 +30,11 @@ _NUMBER: Final = re.compile(r"[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?", re.ASCII
 def is_usual(text: str) -> bool:
     """Whether a text is one that people write for a missing value."""
     return folded(text) in USUAL
+
+
+def may_be_name(text: str, column: Collection[str]) -> bool:
+    """Whether a usual word for a missing value may be a class here: `none`, or `-` next to `+`."""
+    return folded(text) in CLASSES_TOO or (text == "-" and "+" in column)
 
 
 def as_number(text: str) -> int | float | None:

@@ -1,9 +1,10 @@
-"""What programs and people leave in a table that is no data: passed over, and said.
+"""Skips rows and columns that are not data: row labels, units, totals and footnotes.
 
-Empty rows, and empty columns without a name, say nothing and are dropped without a remark. What
-could be data is never dropped: then a message names it.
+Empty rows and empty unnamed columns are dropped silently. Everything else that is skipped is listed
+in the remarks of the table.
 """
 
+import re
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
@@ -12,48 +13,54 @@ import numpy as np
 import pyarrow.compute as compute
 
 from ..errors import DataError
-from ..text import folded
-from .cells import whole_numbers
+from ..text import folded, shown
+from .cells import as_text, text_at, whole_numbers
 from .gaps import is_usual
 from .header import looks_like_number
-from .table import Column, Table, Truths, is_text
+from .table import Column, Table, Truths, is_text, truths
 
-_TOTALS: Final = frozenset(
-    {"total", "totals", "grand total", "subtotal", "sum", "sums", "mean", "means", "average"}
-    | {"median", "std", "sd", "count", "summe", "gesamt", "gesamtsumme", "mittelwert"}
-    | {
-        "total général",
-        "somme",
-        "moyenne",
-        "médiane",
-        "suma",
-        "media",
-        "totale",
-        "totaal",
-        "gemiddelde",
-    }
+_TOTALS: Final = re.compile(
+    r"(grand |sub|column )?(totals?|sums?|means?|average|avg|median|std|sd|count|min|max|all"
+    r"|overall|summe|gesamt\w*|insgesamt|mittelwert|somme|moyenne|médiane|suma|media|totale|totaal"
+    r"|gemiddelde|итого|всего|σύνολο|合計|合计|总计)"
+    r"( général| patients| sites| rows)?\s*(:.*|\(.*)?"
 )
-"""How a row of sums or means begins, as `fl.text.folded` gives it."""
-_LAST_MAX: Final = 10
-"""How many rows at the end are looked at."""
+"""The first cell of a summary row, as `fl.text.folded` gives it."""
+_FOOTER_ROWS_MAX: Final = 10
 _SAMPLE: Final = 100
-"""How many rows show what a column holds."""
-_SAVED_INDEX: Final = "Unnamed: "
-"""What pandas calls a column that had no name, when the table is saved once more."""
+"""Rows that decide whether a column is numeric."""
+
+_GENERATED_NAME: Final = re.compile(r"Unnamed: \d+(\.\d+)?|\.\.\.\d+|__index_level_\d+__")
+"""The names that pandas, readr and Arrow give to a column without one."""
+_RESET_INDEX: Final = ("index", "level_0")
+"""The names that `DataFrame.reset_index` gives to the old index."""
+_VALUE: Final = re.compile(r"[<>≤≥]=?\s*\d|\d[\d.,]*\s*[^\W\d]")
+"""The start of a measurement such as `<0.1` or `73 kg`; the unit `10^9/l` does not match."""
 
 
 def tidied(table: Table) -> Table:
-    """Return a table without what is no data.
+    """Return a table without the rows and columns that are not data.
 
     Raises:
-        DataError: A column that holds something has no name.
+        DataError: A column with data has no name.
     """
-    table = _named(_without_empty_rows(table))
+    table = _without_empty_rows(table)
     kept, remarks = np.ones(len(table), dtype=np.bool_), list(table.remarks)
-    for row, what in _strange_rows(table):
+    for row, what in _rows_without_data(table):
         kept[row] = False
-        remarks.append(f"{table.place(row)} holds {what}, and is passed over")
-    return replace(table.keep(kept), remarks=tuple(remarks))
+        remarks.append(f"{table.place(row)} holds {what} and is skipped")
+    return with_index(_without_unnamed(replace(table.keep(kept), remarks=tuple(remarks))))
+
+
+def with_index(table: Table) -> Table:
+    """Mark the leading columns that an earlier export made of the index of a data frame."""
+    index = list(table.index)
+    for name, column in zip(table.names, table.columns, strict=True):
+        generated = _GENERATED_NAME.fullmatch(name) and _labels_rows(column)
+        if not (generated or (name in _RESET_INDEX and _counts_rows(column))):
+            break
+        index.append(name)
+    return replace(table, index=tuple(dict.fromkeys(index)))
 
 
 def _without_empty_rows(table: Table) -> Table:
@@ -65,87 +72,88 @@ def _without_empty_rows(table: Table) -> Table:
     return table.keep(~empty)
 
 
-def _named(table: Table) -> Table:
-    """Drop columns without a name that hold nothing, or the numbers of the rows."""
-    left, index, remarks = [], [], []
-    for number, (name, column) in enumerate(zip(table.names, table.columns, strict=True)):
+def _without_unnamed(table: Table) -> Table:
+    """Drop unnamed columns that are empty, and leading ones that label the rows."""
+    kept: dict[str, Column] = {}
+    remarks = list(table.remarks)
+    for number, (name, column) in enumerate(zip(table.names, table.columns, strict=True), 1):
+        if (not name or _GENERATED_NAME.fullmatch(name)) and _is_empty(column).all():
+            continue
         if name:
-            left.append(number)
-            if name.startswith(_SAVED_INDEX) and counts_rows(column):
-                index.append(name)
-        elif not number and counts_rows(column):
-            remarks.append("the first column has no name and counts the rows: passed over")
-        elif not _is_empty(column).all():
+            kept[name] = column
+        elif not kept and _labels_rows(column):
+            remarks.append(f"column {number} has no name, labels the rows and is skipped")
+        else:
             where = f"{table.path}, line {table.header_line}"
-            raise DataError(f"{where}: column {number + 1} has no name; name it in the header")
-    return replace(
-        table,
-        names=tuple(table.names[number] for number in left),
-        columns=tuple(table.columns[number] for number in left),
-        index=(*table.index, *index),
-        remarks=(*table.remarks, *remarks),
-    )
+            raise DataError(f"{where}: column {number} has no name; name it in the header")
+    return replace(table, names=tuple(kept), columns=tuple(kept.values()), remarks=tuple(remarks))
 
 
-def counts_rows(column: Column) -> bool:
-    """Whether each cell of a column is another whole number, as the numbers of rows are."""
-    if len(column) < 2 or _is_empty(column[:1]).any():
-        return False
+def _labels_rows(column: Column) -> bool:
+    """Whether a column may be an index: whole numbers or text, but no decimals."""
+    return whole_numbers(column) is not None or not _is_numeric(as_text(column))
+
+
+def _counts_rows(column: Column) -> bool:
+    """Whether a column holds row numbers: all different, or rising as in concatenated frames."""
     numbers = whole_numbers(column)
-    return numbers is not None and numbers.min() >= 0 and len(np.unique(numbers)) == len(numbers)
+    if numbers is None or numbers.min() < 0:
+        return False
+    return len(np.unique(numbers)) == len(numbers) or (np.diff(numbers) > 0).mean() > 0.9
 
 
-def _strange_rows(table: Table) -> Iterator[tuple[int, str]]:
+def _rows_without_data(table: Table) -> Iterator[tuple[int, str]]:
     """Yield the rows that hold no data, and what they hold."""
     if len(table) < 3 or not table.header_line:
         return
-    first = table.columns[0]
-    if is_text(first) and table.names[0]:
-        for again in np.flatnonzero(_truths(compute.equal(first, table.names[0]))).tolist():
+    named = next(filter(None, table.names), "")
+    if is_text(first := table.cells(named)):
+        for again in np.flatnonzero(truths(compute.equal(first, named))).tolist():
             if _cells(table, again) == list(table.names):
-                yield again, "the names once more"
-    numeric = [index for index, each in enumerate(table.columns) if _is_numeric(each)]
-    beginning = _cells(table, 0)
-    if _are_units(beginning, numeric):
+                yield again, "the header again"
+    if _begins_with_units(table):
         yield 0, "no numbers (units?)"
-    for row in range(len(table) - 1, max(2, len(table) - _LAST_MAX), -1):
-        cells = _cells(table, row)
-        filled = [cell for cell in cells if cell]
-        if len(filled) < len(cells) and folded(filled[0]) in _TOTALS:
-            yield row, f"totals ({filled[0]!r})"
-        elif len(filled) == 1 and len(cells) > 2 and not looks_like_number(filled[0]):
-            yield row, f"a note ({filled[0][:40]!r})"
+    for row in range(len(table) - 1, max(2, len(table) - _FOOTER_ROWS_MAX), -1):
+        filled = [(index, cell) for index, cell in enumerate(_cells(table, row)) if cell]
+        words = [(index, cell) for index, cell in filled if not looks_like_number(cell)]
+        if not words or _repeats(table.columns[words[0][0]], word := words[0][1]):
+            return  # "Average" is a category where other rows have it too
+        others = (_repeats(table.columns[at], cell) for at, cell in words[1:] if not is_usual(cell))
+        if words[0] == filled[0] and _TOTALS.fullmatch(folded(word)) and not any(others):
+            yield row, f"totals ({shown(word)})"
+        elif len(filled) == 1 and len(table.columns) > 2:
+            yield row, f"a note ({shown(word)})"
         else:
             return
 
 
-def _are_units(cells: list[str], numeric: list[int]) -> bool:
-    """Whether a row has words in the place of numbers, and no number where others have one."""
-    words = [cells[index] for index in numeric if cells[index]]
-    others = [cell for index, cell in enumerate(cells) if index not in numeric and cell]
-    if not words or any(looks_like_number(each) or is_usual(each) for each in words):
+def _begins_with_units(table: Table) -> bool:
+    """Whether the first row has words above the numbers, and no value that other rows have."""
+    cells = zip(table.columns, _cells(table, 0), strict=True)
+    filled = [(column, cell) for column, cell in cells if not is_usual(cell)]
+    if any(looks_like_number(cell) or _VALUE.match(cell) for _, cell in filled):
         return False
-    return len(words) > 1 or not others
+    if any(_repeats(column, cell) for column, cell in filled):
+        return False
+    return any(_is_numeric(column) for column, _ in filled)
 
 
 def _is_numeric(column: Column) -> bool:
-    """Whether what follows in a column of text is numbers."""
+    """Whether a column of text holds mostly numbers below its first row."""
     if not is_text(column):
         return False
     seen = [cell for cell in column[1:_SAMPLE].to_pylist() if cell and not is_usual(cell)]
     return bool(seen) and sum(map(looks_like_number, seen)) > 0.8 * len(seen)
 
 
+def _repeats(column: Column, cell: str) -> bool:
+    return bool(truths(compute.equal(as_text(column), cell)).sum() > 1)
+
+
 def _cells(table: Table, row: int) -> list[str]:
-    return [str(column[row].as_py() or "") for column in table.columns]
+    return [text_at(column, row) for column in table.columns]
 
 
 def _is_empty(column: Column) -> Truths:
-    """Which cells hold nothing."""
-    missing = _truths(column.is_null())
-    return missing | _truths(compute.equal(column, "")) if is_text(column) else missing
-
-
-def _truths(column: Column) -> Truths:
-    found: Truths = column.fill_null(False).to_numpy(zero_copy_only=False)
-    return found
+    missing = truths(column.is_null())
+    return missing | truths(compute.equal(column, "")) if is_text(column) else missing

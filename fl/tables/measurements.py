@@ -1,7 +1,7 @@
 """Measurements from the cells of a column, by what a scenario says of it; or one sentence."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from decimal import Decimal
 from typing import Final, NoReturn
 
@@ -11,15 +11,20 @@ import pyarrow.compute as compute
 
 from ..errors import DataError
 from ..text import shown
-from .dates import days_of, is_time, orders_of
+from .dates import days_of, is_time, looks_like_date, orders_of
 from .gaps import MissingValues, is_usual
 from .numbers import Floats, Numbers, numbers_of
 from .rules import ColumnRule, Sign
-from .table import Column, Table, Truths, is_text
+from .table import Column, Table, Truths, is_text, truths
 
 _INFINITE: Final = frozenset({"inf", "infinity"})
 _LIMIT: Final = r"^[<>≤≥]=?\s*"
-_WITH_UNIT: Final = re.compile(r"([+-]?[\d.,]*\d)\s*([^\d\s.,;:/-][^\d]{0,19})")
+_WITH_UNIT: Final = re.compile(r"([+-]?[\d.,]*\d)\s*([^\d\s.,;:/-][^\d]{0,19}[23]?)")
+_QUANTITY: Final = re.compile(r"[<>≤≥=~≈(+\-\u2212$€£ ]*\d[\d.,' ]*(?![\d.,' ])(\D{1,20}[23]?)?")
+"""A number, perhaps with a limit, a unit or a sign in an unusual place."""
+_ACCOUNTING_MINUS: Final = re.compile(r"\([\d.,]+\)|[\d.,]+-")
+CODES_MAX: Final = 10
+"""Up to this many distinct values, `1a` and `<50` may be names of categories."""
 _FLOAT32_MAX: Final = float(np.finfo(np.float32).max)
 
 
@@ -40,7 +45,7 @@ def measured(
     column = table.cells(name)
     if not is_text(column):
         return _typed(table, name, rule)
-    missing = _truths(compute.is_in(column, arrow.array(list(rule.gaps.texts), arrow.string())))
+    missing = truths(compute.is_in(column, arrow.array(list(rule.gaps.texts), arrow.string())))
     cells = compute.if_else(arrow.array(missing), None, column) if missing.any() else column
     if rule.limits:
         cells = compute.replace_substring_regex(cells, _LIMIT, "")
@@ -63,12 +68,19 @@ def measured(
 def _typed(table: Table, name: str, rule: ColumnRule) -> Floats:
     """The same of cells that the file gives as numbers, truths or times."""
     column = table.cells(name)
-    if is_time(column):
+    if column.null_count == len(column):
+        values = np.full(len(column), np.nan)
+    elif is_time(column):
         if rule.dates is None:
-            row = int(np.flatnonzero(_truths(column.is_valid()))[0])
+            row = int(np.flatnonzero(truths(column.is_valid()))[0])
             text = str(column[row].as_py())
             raise DataError(f"{table.at(row, name)}: {_of_date(text, name, ['year-first'])}")
         values = days_of(column, rule.dates)
+    elif rule.dates is not None:
+        raise DataError(
+            f"{table.path}, column {name!r}: holds numbers, not dates; format its cells as dates, "
+            f"or remove it from data.columns.dates"
+        )
     else:
         try:
             values = compute.cast(column, arrow.float64()).to_numpy(zero_copy_only=False)
@@ -80,6 +92,10 @@ def _typed(table: Table, name: str, rule: ColumnRule) -> Floats:
     if (large := np.abs(values) > _FLOAT32_MAX).any():
         row = int(np.flatnonzero(large)[0])
         raise DataError(f"{table.at(row, name)}: {values[row]} is too large for a 32-bit float")
+    if arrow.types.is_float32(column.type):  # which has no exact -9.9
+        with np.errstate(over="ignore"):
+            declared = np.array(list(rule.gaps.numbers)).astype(np.float32)
+        return np.where(np.isin(values, declared), np.nan, values)
     return _without(values, rule.gaps)
 
 
@@ -99,10 +115,13 @@ def _refuse(
     where = table.at(row, name)
     if is_usual(text):
         refuse_missing(where, text)
+    texts = [str(each) for each in column.filter(arrow.array(odd)).unique()[:1000].to_pylist()]
+    orders = orders_of([each for each in texts if not is_usual(each)])
     if rule.dates is not None:
+        remedy = f"try data.columns.dates: {{{name}: {' or '.join(orders)}}}"
         raise DataError(
-            f"{where}: {shown(text)} is no {rule.dates} date with a year of four digits; correct "
-            f"the cell, or the order under data.columns.dates"
+            f"{where}: {shown(text)} is not a {rule.dates} date with a four-digit year; "
+            f"{remedy if orders else 'correct the cell'}"
         )
     if text.lower().lstrip("+-") in _INFINITE:
         raise DataError(f"{where}: {shown(text)} is infinite; give a finite number")
@@ -110,30 +129,50 @@ def _refuse(
         raise DataError(
             f'{where}: {unclear(text)}; say what stands before decimals: data.decimal: "." or ","'
         )
-    texts = [str(each) for each in column.filter(arrow.array(odd))[:100].to_pylist()]
-    many = f" ({len(rows)} of {len(odd)} cells are none)" if len(rows) > 1 else ""
-    if orders := orders_of(texts):
+    many = f" ({len(rows)} of {len(odd)} cells are not numbers)" if len(rows) > 1 else ""
+    if orders:
         raise DataError(f"{where}: {_of_date(text, name, list(orders))}")
-    if re.match(_LIMIT + r"[\d.,]", text):
-        number = re.sub(_LIMIT, "", text)
+    if looks_like_date(text):
         raise DataError(
-            f"{where}: {shown(text)} is a limit and no number{many}; to read it as {number}, list "
-            f"the column under data.columns.limits"
+            f"{where}: {shown(text)} looks like a date; drop the column under data.columns.drop, "
+            f"or write all its dates as 2024-01-31 and list it under data.columns.dates"
         )
-    if unit := unit_of(text):
+    if _ACCOUNTING_MINUS.fullmatch(text):
         raise DataError(
-            f"{where}: {shown(text)} is not a number{many}; if it has a unit, say "
-            f"data.columns.units: {{{name}: {unit}}}, or correct the cell"
+            f"{where}: {shown(text)} is not a number{many}; write a negative one as "
+            f"-{text.strip('()-')}"
         )
-    if found.read.sum() < len(rows):
+    if found.read.sum() < len(rows) and not are_measurements(column.unique()[:1000].to_pylist()):
         raise DataError(
             f"{where}: {shown(text)} is not a number{many}; list the column under "
-            f"data.columns.categories"
+            f"data.columns.categories or data.columns.drop"
+        )
+    if rule.unit is not None and unit_of(text):
+        raise DataError(f"{where}: {shown(text)} is not in {rule.unit}{many}; convert it")
+    if not rule.limits and re.match(_LIMIT + r"[\d.,]", text):
+        number = re.sub(_LIMIT, "", text)
+        raise DataError(
+            f"{where}: {shown(text)} is a detection limit{many}; to read it as {number}, list "
+            f"the column under data.columns.limits"
+        )
+    if unit := unit_of(re.sub(_LIMIT, "", text)):
+        raise DataError(
+            f"{where}: {shown(text)} is not a number{many}; if it has a unit, say "
+            f"data.columns.units: {{{name}: {unit if unit.isalpha() else repr(unit)}}}, "
+            f"or correct the cell"
         )
     raise DataError(
         f"{where}: {shown(text)} is not a number{many}; correct the cell, or add it to "
         f"data.missing.values if it stands for a missing value"
     )
+
+
+def are_measurements(texts: Collection[str]) -> bool:
+    """Whether the distinct texts of a column are quantities rather than names of categories."""
+    known = [text for text in texts if not is_usual(text)]
+    quantities = list(filter(_QUANTITY.fullmatch, known))
+    has_decimals = any(re.match(r"[+-]?\d+[.,]\d", text) for text in quantities)
+    return 2 * len(quantities) > len(known) and (has_decimals or len(quantities) > CODES_MAX)
 
 
 def typed_numbers(column: Column) -> Floats:
@@ -186,14 +225,9 @@ def _check_held(table: Table, name: str, cells: Column, values: Floats) -> None:
         refuse(row, "is too large for a 32-bit float; rescale it")
     zeros = np.flatnonzero(size == 0)
     digits = compute.match_substring_regex(cells.take(arrow.array(zeros)), "^[^eE]*[1-9]")
-    for row in zeros[_truths(digits)][:1].tolist():
+    for row in zeros[truths(digits)][:1].tolist():
         refuse(row, "is too small for a 64-bit float; rescale it")
     for row in np.flatnonzero(size >= 2**53).tolist():
         text = str(cells[row].as_py())
         if re.fullmatch(r"[+-]?\d+", text, re.ASCII) and Decimal(text) != values[row]:
             refuse(row, "has more digits than a 64-bit float; round it or drop the column")
-
-
-def _truths(column: Column) -> Truths:
-    found: Truths = column.fill_null(False).to_numpy(zero_copy_only=False)
-    return found

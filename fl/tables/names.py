@@ -7,7 +7,7 @@ import numpy as np
 import numpy.typing as npt
 
 from ..errors import DataError
-from ..text import folded, shown
+from ..text import shown
 from .gaps import as_number
 
 Codes = npt.NDArray[np.int64]
@@ -69,14 +69,6 @@ def renamed(names: Names, to: Mapping[str, str]) -> Names:
     index = {text: position for position, text in enumerate(dict.fromkeys(texts))}
     places = np.array([*(index[text] for text in texts), -1], dtype=np.int64)
     return Names(places[names.codes], tuple(index), names.missing)
-
-
-def alike(texts: Sequence[str]) -> list[tuple[str, ...]]:
-    """Return groups of names that differ only in case, spaces or a final period."""
-    groups: dict[str, list[str]] = {}
-    for text in texts:
-        groups.setdefault(folded(text), []).append(text)
-    return [tuple(sorted(group)) for group in groups.values() if len(group) > 1]
 
 
 def _refuse_equal(where: str, numbers: Mapping[str, float]) -> None:

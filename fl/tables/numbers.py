@@ -16,13 +16,15 @@ import pyarrow as arrow
 import pyarrow.compute as compute
 
 from .rules import Sign
-from .table import Column, Table, Truths, is_text
+from .table import Column, Table, Truths, is_text, mapped, truths
 
 Floats = npt.NDArray[np.float64]
 
 _SAMPLE: Final = 1000
 _OTHER: Final[dict[Sign, Sign]] = {".": ",", ",": "."}
 _GROUPED_BY_SPACES: Final = "^[+-]?\\d{1,3}([ '\u2019]\\d{3})+([.,]\\d+)?$"
+_TO_ASCII: Final = {0x2212: "-", 0x2013: "-"} | {0xFEE0 + code: chr(code) for code in range(43, 58)}
+"""Typographic minus signs, and the full-width digits and signs of East Asian keyboards."""
 _WHOLE: Final = r"^[+-]?\d+([eE][+-]?\d+)?$"
 _LARGE: Final = r"^[+-]?[1-9]\d{2,}$"
 
@@ -94,7 +96,8 @@ def _uniform(column: Column, sign: Sign) -> Floats | None:
 
 def _mixed(column: Column, declared: Sign | None, elsewhere: Callable[[], Sign | None]) -> Numbers:
     """The same cell by cell, whatever signs they have."""
-    texts = compute.replace_substring(column, "\u2212", "-")  # a minus that is no hyphen
+    is_ascii = _all(compute.string_is_ascii(column))
+    texts = column if is_ascii else mapped(column, lambda text: text.translate(_TO_ASCII))
     spaced = _matches(texts, _GROUPED_BY_SPACES)
     if spaced.any():
         joined = compute.replace_substring_regex(texts, "[ '\u2019]", "")
@@ -171,9 +174,7 @@ def _grouped(sign: Sign) -> str:
 
 
 def _matches(column: Column, pattern: str) -> Truths:
-    found = compute.match_substring_regex(column, pattern).fill_null(False)
-    truths: Truths = found.to_numpy(zero_copy_only=False)
-    return truths
+    return truths(compute.match_substring_regex(column, pattern))
 
 
 def _any(column: Column) -> bool:

@@ -7,12 +7,12 @@ from typing import Any
 
 import numpy as np
 import pyarrow as arrow
-import pyarrow.compute as compute
 from pyarrow import parquet
 
 from ..errors import DataError
 from ..text import formed
 from .files import FILE_BYTES_MAX
+from .leftovers import with_index
 from .table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, in_form, is_text
 
 
@@ -37,7 +37,7 @@ def typed_table(path: Path, found: Any) -> Table:
 
     Args:
         path: Where it stands, for messages.
-        found: A `pyarrow.Table`; what pandas says in it of its index is heeded.
+        found: A `pyarrow.Table`; what pandas says in it of its index is used.
 
     Raises:
         DataError: A name stands there twice, or a column holds lists or the like.
@@ -50,7 +50,7 @@ def typed_table(path: Path, found: Any) -> Table:
             raise DataError(f"{path}: {what}; rename it")
         columns.append(_plain(path, name, column.combine_chunks()))
     index, categories = (set(map(formed, each)) for each in _said_by_pandas(found.schema))
-    return Table(
+    table = Table(
         path=path,
         names=names,
         columns=tuple(columns),
@@ -58,16 +58,13 @@ def typed_table(path: Path, found: Any) -> Table:
         rows=np.arange(found.num_rows),
         header_line=0,
         decimal=None,
-        index=tuple(
-            name
-            for name, column in zip(names, columns, strict=True)
-            if name in index and compute.count_distinct(column).as_py() == len(column)
-        ),
+        index=tuple(name for name in names if name in index),
         categories=frozenset(
             {formed(each.name) for each in found.schema if arrow.types.is_dictionary(each.type)}
             | categories
         ),
     )
+    return with_index(table)
 
 
 def _said_by_pandas(schema: Any) -> tuple[list[str], list[str]]:
@@ -97,7 +94,7 @@ def _plain(path: Path, name: str, column: Column) -> Column:
         return column.cast(arrow.float64())
     if arrow.types.is_primitive(kind):
         return column
-    raise DataError(f"{path}, column {name!r}: holds {kind}, and no single values; drop it")
+    raise DataError(f"{path}, column {name!r}: holds {kind}, and no single values; remove it")
 
 
 def _check_size(path: Path, stated: Any) -> None:

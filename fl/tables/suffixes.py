@@ -19,6 +19,12 @@ ARRAYS_SUFFIX: Final = ".npz"
 
 DATA_SUFFIXES: Final = (*TABLE_SUFFIXES, ARRAYS_SUFFIX, HEART_SUFFIX)
 
+UNREAD_SUFFIXES: Final = (
+    *(".xls", ".xlsb", ".ods", ".numbers", ".sav", ".dta", ".sas7bdat", ".rds", ".feather"),
+    *(".pkl", ".npy", ".h5", ".gz", ".zip"),
+)
+"""Of data files that must be converted first."""
+
 
 def suffix_of(path: Path) -> str:
     """Return how a file's name ends; `.CSV` is `.csv`."""

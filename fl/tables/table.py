@@ -16,7 +16,7 @@ import pyarrow as arrow
 import pyarrow.compute as compute
 
 from ..errors import DataError
-from ..text import formed, listed
+from ..text import folded, formed, listed, unescaped_cell
 from .rules import Sign
 
 COLUMN_COUNT_MAX: Final = 10_000
@@ -82,7 +82,8 @@ class Table:
         """
         if name in self.names:
             return
-        near = difflib.get_close_matches(name, self.names, n=1)
+        known = {folded(each): each for each in self.names}
+        near = [known[each] for each in difflib.get_close_matches(folded(name), known, n=1)]
         hint = f"did you mean {near[0]!r}?" if near else f"the columns are {listed(self.names)}"
         where = f"{self.path}, line {self.header_line}" if self.header_line else str(self.path)
         raise DataError(f"{where}: there is no {what} {name!r}; {hint}")
@@ -103,9 +104,22 @@ def is_text(column: Column) -> bool:
 
 
 def in_form(column: Column) -> Column:
-    """Return a column of text in its one form."""
-    if compute.all(compute.string_is_ascii(column)).as_py() is not False:
+    """Return a column of text normalised by `fl.text`; a null becomes an empty cell."""
+    column = column.fill_null("")
+    is_ascii = truths(compute.string_is_ascii(column)).all()
+    if is_ascii and not truths(compute.starts_with(column, "'")).any():
         return compute.ascii_trim_whitespace(column)
+    return mapped(column, lambda text: formed(unescaped_cell(text)))
+
+
+def mapped(column: Column, change: Callable[[str], str]) -> Column:
+    """Apply a function to a column of text, once for each distinct value."""
     coded = column.dictionary_encode()
-    words = arrow.array([formed(each) for each in coded.dictionary.to_pylist()], arrow.string())
+    words = arrow.array(map(change, coded.dictionary.to_pylist()), arrow.string())
     return words.take(coded.indices)
+
+
+def truths(column: Column) -> Truths:
+    """Return a boolean column as an array; a null is false."""
+    found: Truths = column.fill_null(False).to_numpy(zero_copy_only=False)
+    return found

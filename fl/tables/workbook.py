@@ -2,8 +2,11 @@
 
 import warnings
 import zipfile
+import zlib
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import islice
+from contextlib import suppress
+from datetime import datetime
+from itertools import islice, zip_longest
 from pathlib import Path
 from typing import Any, Final
 from xml.etree.ElementTree import ParseError
@@ -16,13 +19,19 @@ from openpyxl.utils.exceptions import InvalidFileException
 from ..errors import DataError
 from ..text import listed
 from .files import FILE_BYTES_MAX
-from .header import ROWS_ABOVE_MAX, Row, header_of, name_in, names_of
+from .header import ROWS_ABOVE_MAX, Row, name_in, read_header
 from .leftovers import tidied
 from .rules import Sign
-from .table import COLUMN_COUNT_MAX, Column, Table, in_form, is_text
+from .table import Column, Table, in_form
 
 _ROWS_MIN: Final = 10
 """Rows of a sheet that holds a table, where nothing else tells it from notes."""
+
+_DAMAGED: Final = (
+    *(zipfile.BadZipFile, zlib.error, EOFError, RuntimeError),
+    *(InvalidFileException, ParseError, LookupError, TypeError, ValueError),
+)
+"""What zipfile and openpyxl raise for a damaged file."""
 
 Cells = Sequence[Any]
 
@@ -46,15 +55,12 @@ def read_workbook(path: Path, label: str, decimal: Sign | None = None) -> Table:
                 f"{path}: {size_bytes} bytes unpacked, over the limit of {FILE_BYTES_MAX}; save it "
                 f"as CSV"
             )
-        with warnings.catch_warnings(action="ignore"):  # of colours and the like
-            book = openpyxl.load_workbook(path, read_only=True, data_only=True)
-            sheets = {
-                sheet.title: [(line, cells) for line, cells in _rows(sheet)]
-                for sheet in book.worksheets
-                if sheet.sheet_state == "visible"
-            }
-            book.close()
-    except (zipfile.BadZipFile, InvalidFileException, KeyError, ValueError, ParseError) as error:
+        # openpyxl warns about styles that it does not support.
+        with warnings.catch_warnings(action="ignore"), path.open("rb") as file:
+            book = openpyxl.load_workbook(file, read_only=True, data_only=True)
+            visible = (sheet for sheet in book.worksheets if sheet.sheet_state == "visible")
+            sheets = {sheet.title: list(_rows(sheet)) for sheet in visible}
+    except _DAMAGED as error:
         raise DataError(f"{path}: not a readable workbook ({error}); save it as CSV") from None
     except OSError as error:
         reason = (error.strerror or str(error)).lower()
@@ -65,9 +71,11 @@ def read_workbook(path: Path, label: str, decimal: Sign | None = None) -> Table:
 
 def _rows(sheet: Any) -> Iterable[tuple[int, Cells]]:
     """Yield the rows of a sheet that hold something, each with its number."""
-    for line, cells in enumerate(sheet.iter_rows(values_only=True, max_col=COLUMN_COUNT_MAX), 1):
-        if any(cell is not None for cell in cells):
-            yield line, cells
+    sheet.reset_dimensions()  # some programs state a wrong size, which would cut off rows
+    for line, cells in enumerate(sheet.iter_rows(values_only=True), 1):
+        filled = [number for number, cell in enumerate(cells, 1) if cell is not None]
+        if filled:
+            yield line, cells[: filled[-1]]
 
 
 def _chosen(path: Path, sheets: Mapping[str, Sequence[tuple[int, Cells]]], label: str) -> str:
@@ -98,39 +106,34 @@ def _names(rows: Sequence[tuple[int, Cells]], label: str) -> bool:
 def _table(
     path: Path, rows: Sequence[tuple[int, Cells]], label: str, decimal: Sign | None
 ) -> Table:
+    columns = list(zip_longest(*(cells for _, cells in rows)))
     beginning = [
-        Row(line, 0, [_written(cell) for cell in cells])
-        for line, cells in islice(rows, ROWS_ABOVE_MAX)
+        Row(line, 0, [_written(column[index]) for column in columns])
+        for index, (line, _) in enumerate(islice(rows, ROWS_ABOVE_MAX))
     ]
-    above = header_of(beginning, label)
-    header = beginning[above]
-    lines = [line for line, _ in rows[above + 1 :]]
-    columns = list(zip(*(cells for _, cells in rows[above + 1 :]), strict=True))
-    names = names_of(path, header)
-    remark = f"what stands above the names in line {header.line} is passed over"
+    names, last, remarks = read_header(path, beginning, label)
+    lines = [line for line, _ in rows[last + 1 :]]
     return tidied(
         Table(
             path=path,
             names=names,
-            columns=tuple(map(_column, columns or [()] * len(names))),
+            columns=tuple(_column(cells[last + 1 :]) for cells in columns),
             line_of=lines.__getitem__,
             rows=np.arange(len(lines)),
-            header_line=header.line,
+            header_line=beginning[last].line,
             decimal=decimal,
-            remarks=(remark,) if above else (),
+            remarks=remarks,
         )
     )
 
 
 def _column(cells: Cells) -> Column:
     """Return cells by their type if they have one, else as text."""
-    try:
-        found = arrow.array(cells)
-    except (arrow.ArrowInvalid, arrow.ArrowTypeError, arrow.ArrowNotImplementedError):
-        found = arrow.array(map(_written, cells), arrow.string())
-    if arrow.types.is_null(found.type):
-        return found.cast(arrow.string()).fill_null("")
-    return in_form(found.fill_null("")) if is_text(found) else found
+    kinds = {type(cell) for cell in cells if cell is not None}
+    if kinds in ({int}, {float}, {int, float}, {bool}, {datetime}):
+        with suppress(arrow.ArrowInvalid, OverflowError):
+            return arrow.array(cells)
+    return in_form(arrow.array(map(_written, cells), arrow.string()))
 
 
 def _written(cell: Any) -> str:

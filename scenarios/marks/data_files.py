@@ -4,6 +4,7 @@ import csv
 import io
 import math
 import re
+from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import cache, partial
@@ -25,6 +26,7 @@ from tclearn.fl.tables.numbers import Numbers, numbers_of, sign_shown
 from tclearn.fl.tables.rules import Sign
 from tclearn.fl.tables.suffixes import ARRAYS_SUFFIX, TEXT_SUFFIXES, suffix_of
 from tclearn.fl.tables.table import Table, is_text
+from tclearn.fl.text import spreadsheet_cell
 
 from .errors import MarkError
 
@@ -216,7 +218,10 @@ def _written(cells: Cells, marked: NDArray[np.float64], kept: Collection[str]) -
             texts[row] = text.replace(".", cells.signs[index])
         columns.append(texts)
     writer = csv.writer(stream, delimiter=table.separator, lineterminator="\n")
-    writer.writerow(table.names)
-    writer.writerows(zip(*columns, strict=True))
+    rows = (table.names, *zip(*columns, strict=True))
+    writer.writerows(map(spreadsheet_cell, row) for row in rows)
+    with table.path.open("rb") as file:  # Excel needs the byte-order mark to recognise Unicode
+        has_bom = file.read(3).startswith((BOM_UTF8, BOM_UTF16_LE, BOM_UTF16_BE))
+    content = stream.getvalue().encode("utf-8-sig" if has_bom else "utf-8")
     counts = zip(table.names, changed.sum(axis=0).tolist(), strict=True)
-    return Marked(stream.getvalue().encode(), {name: count for name, count in counts if count})
+    return Marked(content, {name: count for name, count in counts if count})

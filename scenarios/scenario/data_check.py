@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -10,10 +11,11 @@ from tclearn.fl.cohort import Dataset, Fractions, hospital_count
 from tclearn.fl.cohort.dictionary import Dictionary, dictionary_of
 from tclearn.fl.cohort.sources import read_table
 from tclearn.fl.cohort.spec import TableSpec
-from tclearn.fl.tables.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, suffix_of
+from tclearn.fl.tables.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, UNREAD_SUFFIXES, suffix_of
 
 from ..errors import ScenarioError
 from .data import columns_of, fractions_of, read_data, read_described
+from .data_section import of_no_kind
 from .fields import NAME_PATTERN
 from .load import document_of, validated
 from .scenario import BY_SITE, Scenario
@@ -47,7 +49,7 @@ class DataCheck:
 
 def is_data_file(name: str) -> bool:
     """Whether what is named is a file of data, and no scenario."""
-    return suffix_of(Path(name)) in DATA_SUFFIXES
+    return suffix_of(Path(name)) in (*DATA_SUFFIXES, *UNREAD_SUFFIXES)
 
 
 def check_of_scenario(scenario: Scenario) -> DataCheck:
@@ -60,6 +62,9 @@ def check_of_scenario(scenario: Scenario) -> DataCheck:
     dataset, tables, spec = read_described(data)
     by_site = data.partition == BY_SITE and data.wards == 1
     names = dict(zip(dataset.site_names, scenario.hospitals, strict=False)) if by_site else {}
+    with suppress(ScenarioError):  # as in `division_of`: hospitals named after sites get these
+        own = dict(zip(dataset.site_names, hospitals_of(dataset.site_names, 1), strict=True))
+        names = own if set(own.values()) == set(names.values()) else names
     return DataCheck(dataset, dictionary_of(dataset, tables, spec), names)
 
 
@@ -75,6 +80,8 @@ def check_of_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
         ScenarioError: An override is faulty.
     """
     path = Path(name)
+    if suffix_of(path) in UNREAD_SUFFIXES:
+        raise ScenarioError(of_no_kind(name))
     document = document_of(
         as_yaml({"scenario": "x", "data": {"source": name}}), name, Path(), overrides
     )
@@ -90,7 +97,8 @@ def check_of_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
         return DataCheck(dataset, dictionary_of(dataset), {}, first)
     known = data if data.label != _UNKNOWN else data.model_copy(update={"label": None})
     given = columns_of(known)
-    return check_of_table(read_table(path, given), path.stem, given, fractions_of(data), name)[0]
+    table = read_table(next(iter(data.files.values()), path), given)
+    return check_of_table(table, path.stem, given, fractions_of(data), name)[0]
 
 
 def check_of_table(

@@ -14,6 +14,7 @@ from tclearn.fl.cohort.ageing import ageing
 from tclearn.fl.cohort.dataset import Rows
 from tclearn.fl.cohort.recipes import OASIS
 from tclearn.fl.cohort.sources import from_csv
+from tclearn.fl.text import spreadsheet_cell
 
 from ..errors import ScenarioError
 
@@ -53,7 +54,7 @@ def read_cohort(name: str) -> Dataset:
     """
     if name in COHORTS:
         return COHORTS[name]()
-    if Path(name).suffix != ".csv":
+    if Path(name).suffix.lower() != ".csv":
         raise ScenarioError(
             f"{name}: no such cohort; there are {', '.join(COHORTS)}, and a file such as "
             "oasis_longitudinal.csv"
@@ -95,11 +96,12 @@ def joined_table(dataset: Dataset, rows: Rows) -> bytes:
     """Return the records of people who join a study, in clear: a table that a scenario can name."""
     stream = io.StringIO()
     writer = csv.writer(stream, lineterminator="\n")
-    writer.writerow(["patient", *dataset.feature_names, "class"])
+    writer.writerow(map(spreadsheet_cell, ["patient", *dataset.feature_names, "class"]))
     persons = np.arange(len(dataset)) if dataset.patients is None else dataset.patients
     for row in rows:
         values = (_cell(dataset, column, row) for column in range(len(dataset.feature_names)))
-        writer.writerow([persons[row], *values, dataset.class_names[dataset.labels[row]]])
+        cells = [persons[row], *values, dataset.class_names[dataset.labels[row]]]
+        writer.writerow(map(spreadsheet_cell, cells))
     return stream.getvalue().encode()
 
 

@@ -120,7 +120,7 @@ def test_a_table_that_was_saved_in_another_way_says_the_same(
         ),
         (
             lambda text: text.replace(",31,", ",<31,"),
-            "'<31' is a limit and no number; to read it as 31, list the column under",
+            "'<31' is a detection limit; to read it as 31, list the column under",
         ),
         (lambda text: text.replace(",31,", ",31 years,"), "data.columns.units: {age: years}"),
         (
@@ -224,7 +224,7 @@ def test_what_is_neither_positive_nor_negative_is_refused_by_name_and_count(tmp_
     rows = [f"{row};{(0, 1, 1, 9)[row % 4]}" for row in range(40)]
     table = ["marker;outcome", *rows]
     with pytest.raises(
-        DataError, match=r"'0' \(10 rows\), '9' \(10 rows\) beside what is positive"
+        DataError, match=r"'0' \(10 rows\), '9' \(10 rows\): neither positive nor negative"
     ):
         read(tmp_path, table, **known)
     assert read(tmp_path, table, negative=("0", "9"), **known).labels.sum() == 20
@@ -252,7 +252,7 @@ def test_a_workbook_says_what_the_same_text_says(tmp_path: Path, clean: Dataset)
     book.save(tmp_path / "clinics.xlsx")
     found = read_files({"": tmp_path / "clinics.xlsx"}, SPEC)
     assert same(found, clean)
-    assert found.remarks[1] == "row 44 holds totals ('Total'), and is passed over"
+    assert found.remarks[1] == "row 44 holds totals ('Total') and is skipped"
     sheet["E5"] = 1.234  # a number is no text: it can mean one thing only
     for row in notes, book.create_sheet("More"):
         row.append(list(NAMES))

@@ -137,8 +137,8 @@ def test_a_frame_is_described_and_learned_from_as_what_it_is(tmp_path: Path) -> 
     frame = frame.drop(columns=["seen"])
     run = tclearn.run("fedavg", tmp_path / "run", data=frame, settings=few, **columns)
     assert run.scenario.data.columns.categories == ("ward", "smoker")
-    frame["age"] = frame["age"].astype(str)
-    with pytest.raises(ScenarioError, match="'age' holds numbers as text; say what they are"):
+    frame.loc[3, "marker"] = "<0.1"
+    with pytest.raises(tclearn.DataError, match=r"column 'marker': '<0\.1' is a detection limit"):
         tclearn.run("fedavg", tmp_path / "other", data=frame, settings=few, **columns)
 
 
