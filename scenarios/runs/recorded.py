@@ -5,6 +5,7 @@ they may be patients'. They are named by a path from here and by their SHA-256, 
 read in their place.
 """
 
+import json
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -63,17 +64,33 @@ def unpacked(run: Path) -> Scenario:
             not say their SHA-256.
     """
     name = str(run / SCENARIO_FILE)
-    document = document_of(read_file(run / SCENARIO_FILE, name), name, run)
+    text = read_file(run / SCENARIO_FILE, name)
+    document = document_of(text, name, run)
     scenario = validated(document)
     inputs = (run / INPUTS_FOLDER).resolve()
+    # A run spells out every default, and format 1 had no test set.
+    is_format_1 = "test_fraction_ppm" not in scenario.data.model_fields_set
+    if is_format_1:
+        scenario = validated(document_of(text, name, run, _format_1_settings(scenario, inputs)))
     for path, file in files_of(scenario):
         where = f"{document.place(path)}: {dotted(path)}"
-        if is_data(path):
+        if is_data(path) and not is_format_1:
             if site_of(path) not in scenario.data.digests:
                 raise ScenarioError(f"{where}: expected the SHA-256 of the file, found none")
         elif not file.resolve().is_relative_to(inputs):
             raise ScenarioError(f"{where}: expected a file in {INPUTS_FOLDER}/, found '{file}'")
     return scenario
+
+
+def _format_1_settings(scenario: Scenario, inputs: Path) -> list[str]:
+    """Settings that give the scenario of a run of ledger format 1 the meaning that it had.
+
+    Such a run held out no test set, and named its files by absolute paths without digests. These
+    paths are not followed: a command that needs one of the files looks for a copy in `inputs/`.
+    """
+    moved = {dotted(path): str(inputs / file.name) for path, file in files_of(scenario)}
+    settings = [f"{key}={json.dumps(file, ensure_ascii=False)}" for key, file in moved.items()]
+    return ["data.test_fraction=0 %", *settings]
 
 
 def with_data(scenario: Scenario, run: Path, given: Path | None) -> Scenario | None:
