@@ -1,0 +1,1 @@
+"""What each release stored and offered, as test data; `record` adds a release."""

@@ -1,0 +1,139 @@
+"""Record what a commit stores and offers, so that every later version is tested against it.
+
+    python -m tests.releases.record COMMIT     writes tests/releases/COMMIT/
+    python -m tests.releases.record --release  records HEAD, commits the record, and tags it
+
+A record has three files:
+
+    files.tar.xz     runs, studies and other files that the commit wrote; its library and vectors
+    commands.jsonl   the commands of commands.toml, with the statuses and verdicts that it gave
+    public.txt       its public names, one per line
+
+The commit runs with the libraries of this environment; 3c210e3 also needs scikit-learn and plotly.
+"""
+
+import argparse
+import ast
+import json
+import os
+import random
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tclearn import __version__
+from tclearn.ledger.format import versions
+from tests.places import ROOT
+
+HERE = Path(__file__).parent
+REFUSED = 2
+IMPORT = re.compile(
+    r"from ((?:tclearn|scenarios|ledger|fl|crypto|consensus)\b[\w.]*) import (\([^)]*\)|[\w, ]+)"
+)
+
+
+def write_inputs(folder: Path, checkout: Path) -> None:
+    """Create a folder with the inputs of `commands.toml`."""
+    shutil.copytree(HERE / "inputs", folder)
+    shutil.copy(checkout / "scenarios" / "costs" / "default.yaml", folder / "costs.yaml")
+    draw = random.Random(1)
+    rows = [[f"{draw.gauss(50, 10):.3f}" for _ in range(4)] + [str(n % 2)] for n in range(200)]
+    (folder / "table.csv").write_text("a,b,c,d,label\n" + "".join(",".join(r) + "\n" for r in rows))
+
+
+def public_imports(checkout: Path) -> list[str]:
+    """What `tclearn` exports, and what README, docs, notebooks and examples import."""
+    found = set()
+    for path in (
+        checkout / "README.md",
+        *checkout.glob("docs/**/*"),
+        *checkout.glob("examples/**/*"),
+    ):
+        if path.suffix in (".md", ".py", ".ipynb"):
+            for module, names in IMPORT.findall(path.read_text("utf-8")):
+                found |= {f"{module}:{name}" for name in re.findall(r"(?:^|[(,])\s*(\w+)", names)}
+    for path in (*checkout.glob("tclearn.py"), *checkout.glob("tclearn/*.py")):
+        module = "tclearn" if path.stem in ("tclearn", "__init__") else f"tclearn.{path.stem}"
+        for listed in re.findall(r"__all__ = (\[.*?\])", path.read_text("utf-8"), re.DOTALL):
+            found |= {f"{module}:{name}" for name in ast.literal_eval(listed)}
+    return sorted(found)
+
+
+def record(commit: str, target: Path) -> None:
+    """Check out a commit, run the commands with it, and write the three files."""
+    with TemporaryDirectory() as folder:
+        checkout, work, stored = (Path(folder, each) for each in ("checkout", "work", "stored"))
+        result = Path(folder, "result.json")
+        git("clone", "--quiet", "--shared", "--no-checkout", ".", str(checkout))
+        git("-C", str(checkout), "checkout", "--quiet", git("rev-parse", commit))
+        write_inputs(work, checkout)
+        path = os.pathsep.join(filter(None, [str(checkout), os.environ.get("PYTHONPATH")]))
+        words = [sys.executable, HERE / "probe.py", stored, result, *public_imports(checkout)]
+        subprocess.run(words, cwd=work, env=os.environ | {"PYTHONPATH": path}, check=True)
+        for library in checkout.glob("scenarios/**/library"):
+            kind = "studies" if library.parent.name == "studies" else "scenarios"
+            shutil.copytree(library, stored / "library" / kind)
+        shutil.copy(checkout / "tests" / "vectors" / "format.json", stored)
+        seen, names = json.loads(result.read_bytes())
+        target.mkdir(exist_ok=True)
+        with tarfile.open(target / "files.tar.xz", "w:xz", preset=9) as archive:
+            archive.add(stored, ".", filter=_anonymous)
+    lines = [
+        json.dumps({"group": group, "command": command, **outcome})
+        for group, outcomes in seen.items()
+        for command, outcome in outcomes.items()
+        if outcome["status"] != REFUSED
+    ]
+    (target / "commands.jsonl").write_text("\n".join(lines) + "\n", "utf-8")
+    (target / "public.txt").write_text("\n".join(names) + "\n", "utf-8")
+
+
+def _anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo:
+    member.mtime = member.uid = member.gid = 0
+    member.uname = member.gname = ""
+    return member
+
+
+def release() -> None:
+    """Record HEAD as the present version, commit the record and tag it."""
+    tag = f"v{__version__}"
+    if versions.UNRELEASED is not None:
+        sys.exit(
+            f"ledger format {versions.CURRENT.number} is still a draft: set UNRELEASED = None in "
+            f"ledger/format/versions/v{versions.CURRENT.number}.py, pass the tests and commit"
+        )
+    if git("status", "--porcelain"):
+        sys.exit("the working tree has changes: commit them first")
+    if git("tag", "--list", tag):
+        sys.exit(f"{tag} is released already: raise the number in tclearn/version.py")
+    record("HEAD", HERE / tag)
+    git("add", str(HERE / tag))
+    git("commit", "--message", f"Release {__version__}")
+    git("tag", "--annotate", "--message", f"tclearn {__version__}", tag)
+
+
+def git(*words: str) -> str:
+    done = subprocess.run(["git", *words], cwd=ROOT, check=False, text=True, capture_output=True)
+    if done.returncode:
+        sys.exit(done.stderr.strip())
+    return done.stdout.strip()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    choice = parser.add_mutually_exclusive_group(required=True)
+    choice.add_argument("commit", nargs="?", help="a commit that was released")
+    choice.add_argument("--release", action="store_true", help="release HEAD")
+    options = parser.parse_args()
+    if options.release:
+        release()
+    else:
+        record(options.commit, HERE / options.commit)
+
+
+if __name__ == "__main__":
+    main()
