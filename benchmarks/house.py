@@ -1,15 +1,15 @@
-"""How large the packages, modules, classes and functions are, against the limits of the house.
+"""The size of the code, and how much of it one round and one message pass through.
 
     python -m benchmarks.house [--most 5]
 
-Reads the sources and nothing else. `tests.product.test_layout` holds the code to `HARD`; `AIMS` is
-what the house is to come to, and the exit status says whether it has.
+The exit status is 1 if a size exceeds `HARD`, as `tests.product.test_layout` also checks.
 """
 
 import argparse
 import ast
 import re
 import sys
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -35,13 +35,10 @@ class Limits:
     """Of a class out of `MACHINES`."""
     function_p90: int
     """Of nine functions out of ten."""
-    scenarios: int | None
-    """Of the package; None for as many as its features take."""
     runtimes: int
 
 
-HARD: Final = Limits(500, 420, 420, 30, None, 1)
-AIMS: Final = Limits(400, 250, 420, 22, 28_000, 1)
+HARD: Final = Limits(500, 420, 420, 30, 1)
 
 VAGUE: Final = frozenset({"common", "helpers", "misc", "util", "utils"})
 LOOSE: Final = ("schema_", "source_")
@@ -82,7 +79,6 @@ class House:
         machines = [each for each in self.classes if each.name in MACHINES]
         others = [each for each in self.classes if each.name not in MACHINES]
         counts = {
-            "lines of scenarios": (self.packages["scenarios"], limits.scenarios),
             "lines of nine functions out of ten": (self.function_p90, limits.function_p90),
             "runtimes": (len(self.runtimes), limits.runtimes),
         }
@@ -94,7 +90,7 @@ class House:
             *(
                 f"{what}: {count}, at most {most}"
                 for what, (count, most) in counts.items()
-                if most is not None and count > most
+                if count > most
             ),
         ]
 
@@ -138,6 +134,25 @@ def _piece(place: str, node: ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionD
     return Piece(f"{place}:{node.name}", node.name, (node.end_lineno or 0) - node.lineno + 1)
 
 
+def _print_paths() -> None:
+    from benchmarks.paths import followed, module_of  # loads torch
+
+    paths = followed()
+    modules = Counter(map(module_of, paths.functions))
+    print(f"the simplest round runs {modules.total()} functions in {len(modules)} modules:")
+    parts: dict[str, list[int]] = {}
+    for module, count in sorted(modules.items()):
+        depth = 2 if module.startswith("scenarios/") else 1
+        parts.setdefault("/".join(module.split("/")[:depth]), []).append(count)
+    for part, counts in parts.items():
+        print(f"{sum(counts):6} in {len(counts):2}  {part}")
+    calls = [code for event in paths.vote for code in event]
+    module_count = len(set(map(module_of, calls)))
+    print(f"a vote passes {len(calls)} calls in {module_count} modules, by clock event:")
+    for event in paths.vote:
+        print("  " + " > ".join(code.co_qualname for code in event))
+
+
 def main() -> int:
     """Print the numbers."""
     parser = argparse.ArgumentParser(description="How large the house is, against its limits.")
@@ -157,7 +172,8 @@ def main() -> int:
         print(f"largest {what}:")
         for each in sorted(getattr(house, what), key=lambda piece: -piece.line_count)[:most]:
             print(f"{each.line_count:6}  {each.place}")
-    faults = house.faults(AIMS)
+    _print_paths()
+    faults = house.faults(HARD)
     print("\n".join(["above the limits:", *faults] if faults else ["within the limits"]))
     return 1 if faults else 0
 

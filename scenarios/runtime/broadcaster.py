@@ -61,35 +61,26 @@ class Broadcaster:
         silent_from = None if self._interposer is None else self._interposer.silent_from
         return silent_from is not None and slot >= silent_from
 
-    def say(self, statement: Statement, supporting: Supporting) -> None:
+    def say(self, statement: Statement, supporting: Supporting, *, again: bool = False) -> None:
         """Send a recorded statement to every peer, once it is signed."""
         if supporting:
             self._supporting[statement] = supporting
         if self.holder is not None:
             self.holder.speaks(self._instance, statement, self._payload.values())
-        else:
-            self._send(statement, supporting, again=False)
+        elif self._interposer is not None:
+            self._lie(self._interposer, statement, supporting, again=again)
+        elif (message := self._payload.wrap(statement, supporting, again=again)) is not None:
+            if self._context.hear is not None:
+                self._note(statement, message)
+            if again or not self._payload.signing:
+                self.post(self.peers, message)
+            else:
+                self._processor.after(self._payload.signing, self.post, self.peers, message)
 
     def repeat(self, statement: Statement) -> None:
         """Send a statement again, with what supported it."""
-        if self.holder is not None:
-            return
-        self._send(statement, self._supporting.get(statement, ()), again=True)
-
-    def _send(self, statement: Statement, supporting: Supporting, *, again: bool) -> None:
-        if self._interposer is not None:
-            self._lie(self._interposer, statement, supporting, again=again)
-            return
-        message = self._payload.wrap(statement, supporting, again=again)
-        if message is None:
-            return
-        if self._context.hear is not None:
-            self._note(statement, message)
-        cost = NO_COST if again else self._payload.signing
-        if cost:
-            self._processor.after(cost, lambda: self.post(self.peers, message))
-        else:
-            self.post(self.peers, message)
+        if self.holder is None:
+            self.say(statement, self._supporting.get(statement, ()), again=True)
 
     def told(self, statement: Statement, receivers: Iterable[str] | None) -> None:
         """Sign and send what an adversary wants said, to some peers or to all."""
@@ -97,7 +88,7 @@ class Broadcaster:
         to = self.peers if wanted is None else tuple(x for x in self.peers if x in wanted)
         message = self._payload.lie(statement, self._supporting.get(statement, ()), again=False)
         if message is not None and to and not self._processor.down:
-            self._processor.after(self._payload.signing, lambda: self.post(to, message))
+            self._processor.after(self._payload.signing, self.post, to, message)
 
     def post(self, receivers: tuple[str, ...], message: Message) -> None:
         """Send a message to some peers at once."""
@@ -135,7 +126,7 @@ class Broadcaster:
         if self._context.hear is not None:
             self._note(statement, message)
         cost = NO_COST if again else self._payload.signing
-        self._processor.after(cost, lambda: self._send_each(sent))
+        self._processor.after(cost, self._send_each, sent)
 
     def _send_each(self, sent: Sequence[tuple[str, Message]]) -> None:
         """Send each peer its message: at once to those who stand together and are told the same."""

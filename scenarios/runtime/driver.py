@@ -185,7 +185,7 @@ class NodeDriver:
         cost, answer = found
         if self._config.interposer is not None:
             answer = self._config.interposer.judge(answer, self._leader)
-        self._processor.after(cost, lambda: self._validated(answer))
+        self._processor.after(cost, self._validated, answer)
 
     def _validated(self, answer: Validated) -> None:
         if answer.slot == self.slot:

@@ -21,7 +21,6 @@ from .own_adversary import OwnAdversary
 from .payload import (
     Answered,
     Compute,
-    Effect,
     Effects,
     Finished,
     Message,
@@ -78,8 +77,8 @@ class Host:
         parts = (self.timers, self.processor, self._broadcaster)
         self._driver = NodeDriver(config, context, payload, make_node, *parts, self._resume)
         self._sync = Synchroniser(self.node, payload, self._inbox, *parts, context)
-        receive = self.receive if payload.verifies else self._hear
-        context.network.connect(config.instance, receive if context.hear is None else self._traced)
+        direct = not payload.verifies and context.hear is None
+        context.network.connect(config.instance, self._hear if direct else self.receive)
 
     # From outside
 
@@ -134,8 +133,11 @@ class Host:
         self.event_count += 1
         if self.processor.down:
             return
+        hear = self._context.hear
+        if hear is not None and (words := self.payload.describe(message)) is not None:
+            hear(self._context.clock.now_us, "deliver", self.instance, {"from": sender, **words})
         cost = self.payload.effort(message)
-        self.processor.after(cost, lambda: self._take_and_settle(sender, message))
+        self.processor.after(cost, self._take_and_settle, sender, message)
 
     def _hear(self, sender: str, message: Message) -> None:
         """Take a message in at once: the short way of `receive` where nothing is verified."""
@@ -145,19 +147,13 @@ class Host:
             step = driver.step
             for effect in self._handle(sender, message):
                 if type(effect) is not Receive:
-                    self._do(effect)
+                    self._carry((effect,))
                 elif outputs := step(effect):
                     driver.carry_out(outputs)
             if driver.decided is not None:
                 self._settle()
         elif not self.processor.down:
             self._take_and_settle(sender, message)
-
-    def _traced(self, sender: str, message: Message) -> None:
-        words = self.payload.describe(message)
-        if words is not None and not self.processor.down:
-            self._driver.note("deliver", **{"from": sender}, **words)
-        self.receive(sender, message)
 
     def crash(self) -> None:
         """Stop."""
@@ -257,25 +253,24 @@ class Host:
 
     def _carry(self, effects: Effects) -> None:
         for effect in effects:
-            self._do(effect)
-
-    def _do(self, effect: Effect) -> None:
-        match effect:
-            case Post(receivers=receivers, message=message, cost=cost):
-                if not self._broadcaster.mute(message.slot or self._driver.slot):
-                    self.processor.after(cost, lambda: self._broadcaster.post(receivers, message))
-            case Compute(cost=cost, key=key, slot=slot):
-                self.processor.after(cost, lambda: self._due(key, slot))
-            case Wait(delay_us=delay_us, key=key, slot=slot):
-                self.processor.at(delay_us, lambda: self._due(key, slot))
-            case Answered(slot=slot, moved=moved):
-                self._answered(slot, moved=moved)
-            case Passed(message=message):
-                self._take("", message)
-            case Refused(node=node, reason=reason):
-                self._driver.note("refuse", **{"from": node, "reason": reason})
-            case _:
-                self._driver.feed(effect)
+            match effect:
+                case Receive():  # by far the most frequent
+                    self._driver.carry_out(self._driver.step(effect))
+                case Post(receivers=receivers, message=message, cost=cost):
+                    if not self._broadcaster.mute(message.slot or self._driver.slot):
+                        self.processor.after(cost, self._broadcaster.post, receivers, message)
+                case Compute(cost=cost, key=key, slot=slot):
+                    self.processor.after(cost, self._due, key, slot)
+                case Wait(delay_us=delay_us, key=key, slot=slot):
+                    self.processor.at(delay_us, self._due, key, slot)
+                case Answered(slot=slot, moved=moved):
+                    self._answered(slot, moved=moved)
+                case Passed(message=message):
+                    self._take("", message)
+                case Refused(node=node, reason=reason):
+                    self._driver.note("refuse", **{"from": node, "reason": reason})
+                case _:
+                    self._driver.feed(effect)
 
     def _answered(self, slot: int, *, moved: bool) -> None:
         """Go on where others have got to; ask for the rest."""

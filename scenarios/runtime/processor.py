@@ -1,9 +1,12 @@
 """The computing time of one host: one thing after the other, until it crashes."""
 
 from collections.abc import Callable
+from typing import TypeVarTuple
 
 from .clock import Scheduler
 from .payload import Cost, Work
+
+_Values = TypeVarTuple("_Values")
 
 
 class Processor:
@@ -33,31 +36,23 @@ class Processor:
         """Run again."""
         self.down = False
 
-    def at(self, delay_us: int, act: Callable[[], None]) -> None:
-        """Do something later, unless there is a crash before."""
-        self._clock.call(delay_us, self._act, act, self._incarnation)
+    def at(self, delay_us: int, act: Callable[[*_Values], None], *values: *_Values) -> None:
+        """Call a function later, unless the host crashes first."""
+        self._clock.call(delay_us, self._act, (act, values), self._incarnation)
 
-    def after(self, cost: Cost, act: Callable[[], None]) -> None:
-        """Do something once its cost is paid, after what is already under way.
-
-        What costs nothing waits for nothing.
-        """
-        delay_us = self._occupy(cost)
-        if delay_us:
-            self.at(delay_us, act)
-        else:
-            act()
-
-    def _act(self, act: Callable[[], None], incarnation: int) -> None:
-        if incarnation == self._incarnation:
-            act()
-
-    def _occupy(self, cost: Cost) -> int:
+    def after(self, cost: Cost, act: Callable[[*_Values], None], *values: *_Values) -> None:
+        """Call a function after the work under way and this cost; at once if it costs nothing."""
         needed_us = sum(cost.values())
         if not needed_us:
-            return 0
+            act(*values)
+            return
         for work, cost_us in cost.items():
             self.spent[work] = self.spent.get(work, 0) + cost_us
         now_us = self._clock.now_us
         self._free_us = max(now_us, self._free_us) + needed_us
-        return self._free_us - now_us
+        self._clock.call(self._free_us - now_us, self._act, (act, values), self._incarnation)
+
+    def _act(self, call: tuple[Callable[..., None], tuple[object, ...]], incarnation: int) -> None:
+        if incarnation == self._incarnation:
+            act, values = call
+            act(*values)

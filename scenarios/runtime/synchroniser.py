@@ -163,4 +163,4 @@ class Synchroniser:
             request = replace(request, node=NodeId(hospital_of(asker)))
         cost, answer = self._payload.serve(request)
         if answer is not None and not self._broadcaster.mute(own_slot):
-            self._processor.after(cost, lambda: self._broadcaster.post((asker,), answer))
+            self._processor.after(cost, self._broadcaster.post, (asker,), answer)

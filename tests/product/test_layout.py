@@ -6,6 +6,7 @@ from pathlib import Path
 
 from benchmarks.faces import behind_faces
 from benchmarks.house import HARD, measured
+from benchmarks.paths import followed
 from tests.conftest import APART
 from tests.places import ROOT
 
@@ -36,3 +37,11 @@ def test_what_runs_apart_from_its_file_is_there() -> None:
     for each in APART:
         file, _, name = each.partition("::")
         assert f"\ndef {name}(" in (ROOT / file).read_text("utf-8"), each
+
+
+def test_the_way_of_a_vote_is_followed_from_node_to_node_and_stays_short() -> None:
+    way = followed().vote
+    calls = [code.co_qualname for event in way for code in event]
+    assert (calls[0], calls[-1]) == ("NodeDriver.carry_out", "MajorityNode.step")
+    assert len(way) == 4  # it waits for its signature, for the network and for its verification
+    assert len(calls) <= 20

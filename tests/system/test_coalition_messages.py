@@ -1,0 +1,37 @@
+"""Every message type describes itself, and has exactly one handler."""
+
+import inspect
+import pkgutil
+from collections.abc import Iterator
+from importlib import import_module
+
+import pytest
+
+from tclearn.ledger import hiding
+from tclearn.ledger.wire import WireMessage
+from tclearn.scenarios import coalition
+from tclearn.scenarios.coalition.wire.handlers import handled_by
+
+
+def classes() -> Iterator[type]:
+    for package in (coalition, hiding):
+        for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
+            for _, each in inspect.getmembers(import_module(module.name), inspect.isclass):
+                if each.__module__ == module.name:
+                    yield each
+
+
+CLASSES = tuple(classes())
+MESSAGES = [each for each in CLASSES if issubclass(each, WireMessage)]
+
+
+@pytest.mark.parametrize("message", MESSAGES)
+def test_a_message_states_its_slot_size_and_purpose(message: type) -> None:
+    assert {"slot", "size_bytes", "purpose"} <= set(dir(message))
+
+
+def test_every_message_has_exactly_one_handler() -> None:
+    """A hospital drops a message without a handler, and a second handler would hide the first."""
+    handled = [kind.__name__ for each in CLASSES for kind in handled_by(each)]
+    assert "UpdateMessage" in handled
+    assert sorted(handled) == sorted(each.__name__ for each in MESSAGES)
