@@ -11,6 +11,8 @@ import math
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
+import numpy as np
+
 from tclearn.installing import pip_install
 
 from .errors import SpecError
@@ -22,6 +24,8 @@ _INTERVAL: Final = 1e-3
 """The grid of losses; rounding goes against us, and moves the fifth digit."""
 _DIGITS: Final = 1000
 """Noise and epsilon are rounded up to thousandths, so that all machines have the same."""
+GROUP_ROWS_MAX: Final = 100
+"""The most rows of a patient for which `group_epsilon` computes a bound."""
 
 
 @cache
@@ -40,6 +44,30 @@ def epsilon_of(noise: float, sampling: float, steps: int, delta: float) -> float
     accountant = _accountant()
     accountant.compose(_event(noise, sampling, steps))
     return math.ceil(float(accountant.get_epsilon(delta)) * _DIGITS) / _DIGITS
+
+
+@cache
+def group_epsilon(
+    noise: float, sampling: float, steps: int, delta: float, rows: int
+) -> float | None:
+    """Return the epsilon of a patient whose rows are sampled and clipped separately, rounded up.
+
+    The sensitivity of a step is the binomial number of the patient's rows in it. None stands for
+    too many rows or no finite bound; see `epsilon_of` for the other arguments.
+    """
+    if rows > GROUP_ROWS_MAX:
+        return None
+    library, counts = _library(), list(range(rows + 1))
+    chances = [math.comb(rows, k) * sampling**k * (1 - sampling) ** (rows - k) for k in counts]
+    # The grid grows with the losses, or it would take minutes; a coarse grid only overstates them.
+    interval = min(5 * _INTERVAL * (rows / noise) * max(rows / noise, 1), 100.0)
+    accountant = library.pld.PLDAccountant(value_discretization_interval=interval)
+    with np.errstate(all="ignore"):
+        accountant.compose(
+            library.dp_event.MixtureOfGaussiansDpEvent(noise, counts, chances), steps
+        )
+        epsilon = float(accountant.get_epsilon(delta))
+    return math.ceil(epsilon * 10) / 10 if math.isfinite(epsilon) else None
 
 
 @cache

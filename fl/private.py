@@ -45,6 +45,8 @@ class Privacy:
     """The probability that a unit is in a step; 1 for hospitals."""
     steps: int = 1
     """How often noise is added in a round."""
+    updates_max: int = 1
+    """The budget: the number of updates that the noise is calibrated for."""
 
     def longest(self, parameter_count: int) -> float:
         """The norm of a hospital's noised update, at most.

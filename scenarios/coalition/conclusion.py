@@ -1,5 +1,6 @@
 """What came out of a run that stopped, from its hospitals and from what was seen of them."""
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass
 
@@ -14,7 +15,7 @@ from ..scenario.scenario import Scenario
 from ..scenario.units import format_duration
 from .founding import Coalition
 from .hospital.member import Hospital
-from .learning.privacy import given_away
+from .learning.privacy import budget_findings, privacy_loss
 from .monitor.run_monitor import RunMonitor
 from .monitor.traffic_meter import TrafficMeter
 from .on_test import on_test
@@ -63,11 +64,13 @@ def conclude(
     last = next((row for row in reversed(rounds) if row.type is RecordType.ACCEPTED), None)
     author_count = 0 if last is None else len(last.authors)
     model = next(member.replica.model for host, member in hosts if host.instance in awaited)
+    sent = _sent_counts(hosts, monitor)
+    loss = privacy_loss(scenario, coalition.plan.privacy, coalition.cohort, sent)
     return Outcome(
         scenario.name,
         scenario.seed,
-        _findings(monitor, end, reason),
-        {invariant: Status(getattr(scenario.expect, invariant.value)) for invariant in Invariant},
+        {**_findings(monitor, end, reason), **budget_findings(loss)},
+        {invariant: Status(scenario.expected(invariant)) for invariant in Invariant},
         rounds,
         tuple(recorder.verdicts),
         recorder.updates.rows(),
@@ -90,8 +93,20 @@ def conclude(
         end.signal,
         model,
         on_test(scenario, coalition, model, author_count),
-        given_away(coalition.plan.privacy, recorder.updates.rows()),
+        loss,
     )
+
+
+def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) -> Counter[str]:
+    """The updates of each hospital and its twin.
+
+    Its book also has those from before a resumption; the monitor also sees unbooked ones.
+    """
+    seen = Counter(row.instance for row in monitor.recorder.updates.rows())
+    sent: Counter[str] = Counter()
+    for host, member in hosts:
+        sent[member.node] += max(member.booked_count, seen[host.instance])
+    return sent
 
 
 def _findings(monitor: RunMonitor, end: End, reason: str) -> Mapping[Invariant, Finding]:

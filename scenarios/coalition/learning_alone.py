@@ -6,6 +6,7 @@ decisions equal those of the whole run, to the bit, wherever every message arriv
 nobody lies but in verdicts.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
@@ -34,7 +35,7 @@ from .founding import Coalition, batch_training_of
 from .hospital.judgement import REFUSALS_MAX, judge_end
 from .learning.candidates import model_candidate
 from .learning.learner import Learner
-from .learning.privacy import given_away
+from .learning.privacy import budget_findings, privacy_loss
 from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
 from .on_test import on_test
@@ -100,6 +101,8 @@ class _Run:
             lambda body: coalition.plan.global_loss(self._proposed), len(coalition.nodes)
         )
         self._proposed = b""
+        self.sent: Counter[str] = Counter()
+        """Updates by hospital; without crashes and withdrawals this is the whole budget book."""
 
     def play(self) -> None:
         """Decide slot after slot, to the end record."""
@@ -129,6 +132,9 @@ class _Run:
         authors = sorted(self._learners.keys() - state.excluded)
         if scheme == "sequential":
             authors = [each for each in authors if each == leader]
+        if self._plan.privacy is not None:
+            authors = [each for each in authors if self.sent[each] < self._plan.privacy.updates_max]
+        self.sent.update(authors)
         updates, entries = [], []
         for author in authors:
             learner = self._learners[author]
@@ -137,7 +143,7 @@ class _Run:
             self.recorder.updates.handed_in(author, slot, entry, learner.origin(slot))
             updates.append(update)
             entries.append(entry)
-        made, fates = self._combined(leader, updates) if leader in authors else (None, ())
+        made, fates = self._combined(leader, updates) if updates else (None, ())
         if made is None:
             late = Validated(slot, NO_CANDIDATE, accept=False, reason=REASON_DEADLINE, scores=())
             return None, dict.fromkeys(self._learners, late)
@@ -227,11 +233,12 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
     last = next((row for row in reversed(rounds) if row.type is RecordType.ACCEPTED), None)
     first, plan = coalition.first_model, coalition.plan
     first_score, first_loss = first.claim.global_score_ppm, plan.global_loss(first.file)
+    loss = privacy_loss(scenario, plan.privacy, coalition.cohort, run.sent)
     return Outcome(
         scenario=scenario.name,
         seed=scenario.seed,
-        findings=run.checker.findings(still_running=False),
-        expected={name: Status(getattr(scenario.expect, name.value)) for name in Invariant},
+        findings={**run.checker.findings(still_running=False), **budget_findings(loss)},
+        expected={name: Status(scenario.expected(name)) for name in Invariant},
         rounds=rounds,
         verdicts=tuple(run.recorder.verdicts),
         updates=run.recorder.updates.rows(),
@@ -254,7 +261,7 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
         stopped_by=None,
         model=run.model,
         on_test=on_test(scenario, coalition, run.model),
-        given_away=given_away(plan.privacy, run.recorder.updates.rows()),
+        given_away=loss,
     )
 
 

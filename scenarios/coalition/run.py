@@ -36,6 +36,7 @@ from .hospital.member import Hospital
 from .learning.plan import TrainingPlan
 from .learning.poisoning import in_slots
 from .monitor.checker import InvariantChecker
+from .monitor.lost_rounds import Outages
 from .monitor.recorder import Recorder
 from .monitor.run_monitor import Progress, RunMonitor
 from .monitor.secrecy import secrecy_of
@@ -102,7 +103,10 @@ def simulate(
     if plan.adversary is not None and scenario.ledger.barrier_every is not None:
         path = ("ledger", "barrier_every")
         raise MisfitError(path, "no run goes on with what an adversary remembered; remove it")
-    checker = InvariantChecker(coalition.genesis, plan.honest, plan.awaited, coalition.poisonings)
+    outages = Outages(scenario.faults, scenario.network.gst_us)
+    checker = InvariantChecker(
+        coalition.genesis, plan.honest, plan.awaited, coalition.poisonings, outages
+    )
     loss_of = partial(_loss_on_g, coalition.plan, directory.models)
     recorder = Recorder(loss_of, len(scenario.founders))
     network = open_network(clock, links_after(plan.links, barrier))

@@ -17,7 +17,7 @@ from tclearn.ledger.errors import StoreError
 from ..runs.errors import ReportError
 from ..runs.results import RunResult
 from ..runs.summary import Loss, Score
-from ..runtime.findings import HIDING, Ending, Invariant
+from ..runtime.findings import CONDITIONAL, Ending, Invariant
 from ..scenario.load import resolved
 from .parting import Parting, common_replicas, parting
 
@@ -142,7 +142,7 @@ def _outcome(runs: Sequence[RunResult]) -> Iterator[Line]:
 def _verdicts(runs: Sequence[RunResult]) -> Iterator[Line]:
     for each in Invariant:
         found = [run.facts.verdicts.get(each) for run in runs]
-        if each not in HIDING or any(found):
+        if each not in CONDITIONAL or any(found):
             yield Line(each, "text", tuple(None if one is None else one.verdict for one in found))
 
 

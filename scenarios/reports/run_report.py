@@ -13,10 +13,11 @@ from ..errors import SimulationError
 from ..runs.errors import ReportError
 from ..runs.results import RunResult
 from ..runs.summary import FAILED, RUNNING, Summary
+from ..runs.words import privacy_words
 from ..runtime.findings import Ending
 from ..scenario.scenario import Scenario
 from ..text.parts import Role
-from ..text.words import percent, plural, privacy_words, seconds
+from ..text.words import percent, plural, seconds
 from .animation import AnimationPart, gather
 from .audit_part import audit_section
 from .audit_report import MEANINGS
@@ -272,8 +273,7 @@ def _on_test(facts: Summary) -> Iterator[tuple[str, str]]:
         alone = f"G alone {others[0]}, each hospital {others[1]}"
         yield "without a coalition", f"{alone}, all data pooled {others[2]}"
     if facts.privacy is not None:
-        given = facts.privacy
-        yield "privacy", privacy_words(given.level, given.delta, given.epsilon)
+        yield "privacy", privacy_words(facts.privacy)
     if facts.trigger_success is not None:
         yield "backdoor", f"obeyed by {percent(facts.trigger_success)} on T"
 

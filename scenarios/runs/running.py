@@ -10,7 +10,7 @@ what fails is said there, too.
 import shutil
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
-from dataclasses import replace
+from dataclasses import fields, replace
 from datetime import UTC, datetime
 from math import isfinite
 from pathlib import Path
@@ -292,7 +292,7 @@ def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" =
         trigger_success=None if found is None else found.triggered,
         privacy=None
         if given_away is None
-        else GivenAway(given_away.level, given_away.delta, dict(given_away.epsilon)),
+        else GivenAway(**{each.name: getattr(given_away, each.name) for each in fields(GivenAway)}),
         accused=dict(outcome.accused),
         suspected=dict(outcome.suspected) or None,
         quarantined_honest=outcome.quarantined_honest,

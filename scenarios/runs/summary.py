@@ -88,14 +88,22 @@ class Loss:
 
 @dataclass(frozen=True, slots=True)
 class GivenAway:
-    """What the updates that were handed in say of patients, at most."""
+    """The privacy loss of a run; the fields are those of `PrivacyLoss`."""
 
     level: str
-    """Of whom: ``record`` or ``hospital``."""
+    """The protected unit: ``patient``, ``record`` or ``hospital``."""
     delta: float
-    """The chance that it is more."""
+    """The delta that goes with every epsilon."""
     epsilon: Mapping[str, float]
     """By hospital."""
+    rows_max: int = 1
+    """The most training rows of one patient."""
+    patient_epsilon: float | None = None
+    """At level ``record``, the epsilon of a patient with several rows."""
+    weak_delta: tuple[str, ...] = ()
+    """Hospitals with 1 / delta patients or more."""
+    not_covered: tuple[str, ...] = ("G and L",)
+    """What else depends on patients."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,5 +1,6 @@
 """What came out of a run, in words: for the command, and for whoever prints a result."""
 
+import math
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
@@ -7,16 +8,17 @@ from ..runtime.findings import Ending
 from ..scenario.load import brings_code
 from ..scenario.scenario import Scenario
 from ..text.parts import Facts, Part, bold
-from ..text.words import percent, privacy_words, seconds, size
+from ..text.words import percent, plural, seconds, size
 from .dosing import dosing_rows
 from .norm_proofs import proof_rows
-from .summary import FAILED, RUNNING, Cheats, Judged, Summary
+from .summary import FAILED, RUNNING, Cheats, GivenAway, Judged, Summary
 
 _ENDS = {
     RUNNING: "running, or killed",
     FAILED: "failed",
     Ending.INTERRUPTED: "interrupted",
 }
+_UNITS = {"patient": "patient", "record": "training row", "hospital": "hospital's training set"}
 _LEARNERS = ("coalition", "global", "local", "pooled")
 
 
@@ -65,8 +67,7 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
         whoever = "1 hospital" if faulty == "1" else f"{faulty} hospitals"
         yield "certified", f"{percent(part)} on T, whatever {whoever} handed in last"
     if facts.privacy is not None:
-        given = facts.privacy
-        yield "privacy", privacy_words(given.level, given.delta, given.epsilon)
+        yield "privacy", privacy_words(facts.privacy)
     if facts.trigger_success is not None:
         yield "backdoor", f"obeyed by {percent(facts.trigger_success)} on T"
     if facts.wire is not None:
@@ -99,6 +100,21 @@ def cheat_rows(cheats: Cheats) -> Iterator[tuple[str, str]]:
     )
     effect = "costs the round" if cheats.round_lost else "has no effect"
     yield "cheat 2", f"tried after the run: encrypting another update than the proven one {effect}"
+
+
+def privacy_words(loss: GivenAway) -> str:
+    """The privacy loss of a run, rounded up, with its limits."""
+    ends = (each(loss.epsilon.values(), default=0) for each in (min, max))
+    low, high = (f"{math.ceil(round(each * 100, 6)) / 100:.2f}" for each in ends)
+    span = high if low == high else f"{low} to {high}"
+    parts = [f"epsilon {span} of each {_UNITS.get(loss.level, loss.level)}, delta {loss.delta:.3g}"]
+    if loss.level == "record" and loss.rows_max > 1:
+        bound = "no bound" if loss.patient_epsilon is None else f"epsilon {loss.patient_epsilon:g}"
+        parts.append(f"{bound} for a patient with {loss.rows_max} rows")
+    if loss.weak_delta:
+        where = plural(len(loss.weak_delta), "hospital")
+        parts.append(f"this delta promises nothing at {where}, where it is 1 / patients or more")
+    return "; ".join([*parts, f"not covered: {', '.join(loss.not_covered)}"])
 
 
 def repeating(name: str, scenario: Scenario, settings: Iterable[str]) -> list[str]:

@@ -30,12 +30,14 @@ class Invariant(StrEnum):
     TERMINATION = "termination"
     CONTAINMENT = "containment"
     ACCOUNTABILITY = "accountability"
+    LEARNING = "learning"
+    BUDGET = "budget"
     CONFIDENTIALITY = "confidentiality"
     OPENING = "opening"
 
 
-HIDING: Final = frozenset({Invariant.CONFIDENTIALITY, Invariant.OPENING})
-"""Those that are judged only where updates are hidden."""
+CONDITIONAL: Final = frozenset({Invariant.BUDGET, Invariant.CONFIDENTIALITY, Invariant.OPENING})
+"""Those that are judged only where updates are noised or hidden."""
 
 
 @unique

@@ -49,6 +49,16 @@ def breaks_in_protection(
         yield path, f"'{mode}' {wanted}"
 
 
+def breaks_in_privacy(*, fit: str, reviewed: bool) -> Iterator[Break]:
+    """Check that training rows leave a hospital only through noised updates."""
+    if fit == "federated":
+        why = "'federated' publishes exact sums of training rows, so no epsilon would hold"
+        yield ("data", "prepare", "fit"), f"{why}; use 'global', or remove privacy"
+    if reviewed:
+        why = "reviewers receive training images, so no epsilon would hold"
+        yield ("review",), f"{why}; remove review or privacy"
+
+
 def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:
     """Check that the rest of the section gives what a level of trust promises."""
     trust, mode = protection.trust, protection.aggregation

@@ -1,6 +1,6 @@
 """Numbers and lists as people read them."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 DIGEST_CHARACTERS: Final = 16
@@ -41,14 +41,6 @@ def size(byte_count: float) -> str:
             return f"{byte_count:.0f} B" if unit == "B" else f"{byte_count:.1f} {unit}"
         byte_count /= 1000
     return f"{byte_count:.1f} GB"
-
-
-def privacy_words(level: str, delta: float, epsilon: Mapping[str, float]) -> str:
-    """What updates say of patients, at most."""
-    of = "each training row" if level == "record" else "each hospital's training rows together"
-    low, high = (f"{each(epsilon.values(), default=0):.2f}" for each in (min, max))
-    span = high if low == high else f"{low} to {high}"
-    return f"epsilon {span} of {of}, delta {delta:g}; what is validated on is not covered"
 
 
 def plural(count: int, word: str) -> str:

@@ -12,7 +12,8 @@ from scipy.stats import norm
 from torch import nn
 from torch.nn.functional import cross_entropy
 
-from tclearn.fl.accountant import epsilon_of, noise_for
+from benchmarks import privacy_audit
+from tclearn.fl.accountant import epsilon_of, group_epsilon, noise_for
 from tclearn.fl.cohort import Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, flatten, initial_weights, logits, spec_of_net, unflatten
@@ -155,3 +156,16 @@ def test_without_the_accountant_a_sentence_says_what_to_install(
     monkeypatch.setitem(sys.modules, "dp_accounting", None)
     with pytest.raises(SpecError, match="-m pip install dp-accounting"):
         noise_for(1.25, 1.0, 7, 0.001)
+
+
+def test_a_group_that_is_always_sampled_costs_what_less_noise_costs():
+    assert 0 <= group_epsilon(8.0, 1.0, 5, 0.001, 4) - epsilon_of(2.0, 1.0, 5, 0.001) <= 0.1
+    assert group_epsilon(8.0, 0.25, 5, 0.001, 101) is None
+
+
+def test_an_audit_with_planted_patients_refutes_epsilon_only_for_clipping_by_row():
+    by_patient, by_row = (
+        privacy_audit.lower_bound(privacy_audit.correct_guesses(level, 0))
+        for level in ("patient", "record")
+    )
+    assert 0 < by_patient < privacy_audit.EPSILON < by_row

@@ -352,8 +352,8 @@ _JUDGEMENT = (
     Defence(
         "a masked y that is made after the challenge",
         "crypto/norm_proof/transcript.py",
-        'hashed("r4", tau3, t_b2, w, mask_digest)',
-        'hashed("r4", tau3, t_b2, w)',
+        'hashed("r4", tau3, t_b2, w, mask_digest, edition=edition)',
+        'hashed("r4", tau3, t_b2, w, edition=edition)',
         "tests/core/test_crypto_norm_proof_sums.py::test_a_mask_digest_is_bound_to_its_proof",
     ),
     Defence(

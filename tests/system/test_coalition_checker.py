@@ -18,7 +18,7 @@ from tclearn.ledger.format.notice import Action, MembershipNotice
 from tclearn.ledger.standing import Rejection
 from tclearn.scenarios.coalition.learning.poisoning import Poisoning
 from tclearn.scenarios.coalition.monitor.checker import InvariantChecker
-from tclearn.scenarios.runtime.findings import HIDING, Finding, Invariant, Status
+from tclearn.scenarios.runtime.findings import CONDITIONAL, Finding, Invariant, Status
 from tests.core.forge import Forge, grow, model_bytes, start
 
 HONEST = frozenset({"h1", "h2"})
@@ -58,7 +58,7 @@ def test_a_sound_run_holds_everything() -> None:
     blocks = forge.blocks()
     found = play(checker(forge, blocks[0], {}), blocks)
     assert {finding.status for finding in found.values()} == {Status.HELD}
-    assert list(found) == [invariant for invariant in Invariant if invariant not in HIDING]
+    assert list(found) == [invariant for invariant in Invariant if invariant not in CONDITIONAL]
 
 
 def test_two_blocks_at_one_height_violate_agreement_and_name_both_hospitals() -> None:

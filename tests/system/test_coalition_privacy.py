@@ -6,9 +6,11 @@ import pytest
 
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.scenarios.coalition.founding import found
+from tclearn.scenarios.coalition.learning_alone import learn
 from tclearn.scenarios.coalition.outcome import Outcome
 from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.errors import MisfitError
+from tclearn.scenarios.errors import MisfitError, ScenarioError
+from tclearn.scenarios.runs.words import privacy_words
 from tclearn.scenarios.runtime.directory import RunDirectory
 from tclearn.scenarios.scenario.load import parse
 
@@ -64,8 +66,9 @@ def test_who_hands_in_more_often_gives_more_away(tmp_path: Path) -> None:
     ("changed", "more", "sentence"),
     [
         ("level: hospital", "proof: {norm_bound: 1}", "at least .* the length of a noised update"),
-        ("epsilon: 0.05", "", "needs noise .* longer than all that they can teach"),
-        ("epsilon: 0.000001", "", "needs noise .* longer than all that they can teach"),
+        ("level: patient", "", "the data identify no patients"),
+        ("epsilon: 0.05", "", "needs noise .* drowns the gradients"),
+        ("epsilon: 0.000001", "", "needs noise .* drowns the gradients"),
     ],
 )
 def test_what_cannot_be_had_is_refused(changed: str, more: str, sentence: str) -> None:
@@ -74,3 +77,37 @@ def test_what_cannot_be_had_is_refused(changed: str, more: str, sentence: str) -
     )
     with pytest.raises(MisfitError, match=sentence):
         found(parse(text + more, "private.yaml"), MADE_BY)
+
+
+@pytest.mark.parametrize(
+    "more",
+    ["data: {prepare: {fit: federated, impute: mean}}", "data: {source: scanners}\nreview: {}"],
+)
+def test_training_rows_may_not_leave_a_hospital_without_noise(more):
+    with pytest.raises(ScenarioError, match="no epsilon would hold"):
+        parse(PRIVATE % "record" + more, "private.yaml")
+
+
+def loss_with_visits(keys):
+    text = PRIVATE.replace("level: %s, epsilon: 8", keys) + "data: {source: ageing}"
+    scenario = parse(text, "private.yaml")
+    coalition = found(scenario, MADE_BY)
+    return learn(scenario, coalition).given_away, coalition.cohort
+
+
+def test_patients_are_the_default_unit_and_determine_delta():
+    loss, cohort = loss_with_visits("epsilon: 2")
+    assert loss.delta == 0.1 / min(len(set(share.train.patients)) for share in cohort.shares)
+    assert privacy_words(loss).startswith(
+        f"epsilon 2.00 of each patient, delta {loss.delta:.3g}; not covered: G"
+    )
+
+
+def test_level_record_and_a_large_delta_report_what_they_mean_for_a_patient():
+    loss, _ = loss_with_visits("level: record, epsilon: 2, delta: 0.02")
+    assert loss.patient_epsilon > 2 * loss.rows_max > 2
+    assert (
+        f"epsilon {loss.patient_epsilon:g} for a patient with {loss.rows_max} rows"
+        in privacy_words(loss)
+    )
+    assert "promises nothing at 4 hospitals" in privacy_words(loss)

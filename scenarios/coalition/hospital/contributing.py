@@ -107,8 +107,18 @@ class Contributing:
 
     def _contribute(self, training: Training) -> Effects:
         self._memory.training = None
+        slot = self._slot
+        if not slot.learner.charge(slot.mine.budget, slot.number, training.update):
+            return self._abstain("privacy budget spent")
         self._own, cost = self.aggregation.contribute(training.update)
         return (Compute(cost, _PROVEN, self._slot.number),) if cost else self._submit(self._own)
+
+    def _abstain(self, reason: str) -> Effects:
+        """Send no update; a leader still collects those of the others."""
+        slot = self._slot
+        slot.learner.discard(slot.number)
+        slot.mine.note("abstain", slot=slot.number, reason=reason)
+        return self._wait() if slot.leads and self._averages else ()
 
     def _submit(self, own: Contribution) -> Effects:
         slot = self._slot
@@ -141,4 +151,5 @@ class Contributing:
         if self._slot.proposed:
             return ()
         self._slot.proposed = True
-        return self.aggregation.aggregate([self._received[each] for each in sorted(self._received)])
+        parts = [self._received[each] for each in sorted(self._received)]
+        return self.aggregation.aggregate(parts) if parts else ()

@@ -112,6 +112,12 @@ class Hospital:
         mine = self._mine
         return self._earlier_signature_count + mine.signature_count + mine.cosigner.signature_count
 
+    @property
+    def booked_count(self) -> int:
+        """The most updates that its privacy budget has booked for one patient."""
+        book = self._mine.budget
+        return 0 if book is None else max(book.spent().values(), default=0)
+
     # Incarnations
 
     def start(self) -> None:

@@ -8,6 +8,7 @@
 | termination | every correct hospital reaches the end record in time |
 | containment | no accepted model contains an update that was poisoned |
 | accountability | only liars are convicted, and nobody blameless is quarantined without cause |
+| learning | few rounds in a row are lost: see `lost_rounds` |
 
 Where updates are hidden, `scenarios.coalition.monitor.secrecy` judges two more.
 
@@ -36,16 +37,17 @@ from tclearn.ledger.format.notice import Action, MembershipNotice
 from tclearn.ledger.standing import refusal_of
 from tclearn.ledger.state import ChainState
 
-from ...runtime.findings import HIDING, NOBODY, Finding, Invariant, Status
+from ...runtime.findings import CONDITIONAL, NOBODY, Finding, Invariant, Status
 from ...runtime.trace import short
 from ...scenario.faults import hospital_of
 from ..learning.poisoning import Poisoning
+from .lost_rounds import LostRounds, Outages
 
 _AT_REST = "nothing is left to happen"
 _VOTED_ONCE = " (under majority nobody votes again, so that split votes decide nothing)"
 """What that protocol never promised: ADR 0003."""
 
-_JUDGED = tuple(invariant for invariant in Invariant if invariant not in HIDING)
+_JUDGED = tuple(invariant for invariant in Invariant if invariant not in CONDITIONAL)
 """`scenarios.coalition.monitor.secrecy` judges the others."""
 
 _HELD: Mapping[Invariant, str] = {
@@ -66,6 +68,7 @@ class InvariantChecker:
         honest: Set[str],
         correct: Set[str],
         poisonings: Mapping[NodeId, tuple[Poisoning, ...]],
+        outages: Outages | None = None,
     ) -> None:
         """Watch from the genesis block on.
 
@@ -74,6 +77,7 @@ class InvariantChecker:
             honest: Instances that follow the protocol.
             correct: Honest instances that run to the end, and that nobody can keep from it.
             poisonings: What the scenario made each hospital poison.
+            outages: When hospitals are down or cut off; by default never.
         """
         self._honest = honest
         self._correct = correct
@@ -82,6 +86,7 @@ class InvariantChecker:
         self._externalized: dict[int, tuple[Digest, str]] = {}
         first = self._start = chain.start(genesis, core_hash(genesis.core))
         self._chains: dict[str, ChainState] = dict.fromkeys(sorted(honest), first)
+        self._lost_rounds = LostRounds(first, outages or Outages())
         self.genesis = genesis
         """The first block of every replica."""
         once = first.genesis.protocol == "majority"
@@ -176,6 +181,7 @@ class InvariantChecker:
             invariant: self._violations.get(invariant, Finding(Status.HELD, reason))
             for invariant, reason in _HELD.items()
         }
+        findings[Invariant.LEARNING] = self._lost_rounds.finding()
         findings[Invariant.TERMINATION] = self._termination(why if still_running else None)
         if self.convicted and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
             names = ", ".join(sorted(self.convicted, key=natural))
@@ -299,6 +305,8 @@ class InvariantChecker:
             height = block.core.height
             reason = f"{instance} broke its chain at height {height}: {violation}"
             self._violate(Invariant.CHAIN, reason, time_us)
+        else:
+            self._lost_rounds.appended(block, self._chains[instance], time_us)
 
     def _check_validity(self, instance: str, block: Block, time_us: int) -> None:
         """Some honest hospital voted for this, and its own judgement, if any, says the same."""

@@ -14,9 +14,15 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.hiding.kept_keys import KeptKeys
 from tclearn.ledger.hiding.keys import EpochKeys
+from tclearn.ledger.storage.budget import BudgetBook
 from tclearn.ledger.storage.guards import SignState
 from tclearn.ledger.storage.opened_sums import SumState
-from tclearn.ledger.storage.segments import EPOCH_KEYS_FILE, SIGN_STATE_FILE, SUM_STATE_FILE
+from tclearn.ledger.storage.segments import (
+    BUDGET_FILE,
+    EPOCH_KEYS_FILE,
+    SIGN_STATE_FILE,
+    SUM_STATE_FILE,
+)
 
 from ...runtime.instances import InstanceConfig
 from ...runtime.payload import Cost, Passed, Work
@@ -54,6 +60,8 @@ class Incarnation:
         """The keys that it shares with other members, if the scenario needs any."""
         self.opened_sums: SumState | None = None
         """The encrypted sums that it has opened or asked for, if updates are encrypted."""
+        self.budget: BudgetBook | None = None
+        """The privacy budget that it has spent, if updates are noised."""
         with ExitStack() as files:
             self._open_files(files)
             self.learner = self._restored_learner()
@@ -77,6 +85,9 @@ class Incarnation:
         witness_key = coalition.witness_keys[node]
         self.cosigner = Cosigner(node, witness_key, coalition.witnesses, chain_id, store)
         files.callback(self.cosigner.close)
+        if coalition.plan.privacy is not None:
+            self.budget = BudgetBook(store.guard(BUDGET_FILE), durable=False)
+            files.callback(self.budget.close)
         if node in coalition.sum_keys:
             self.opened_sums = SumState(store.guard(SUM_STATE_FILE), durable=False)
             files.callback(self.opened_sums.close)

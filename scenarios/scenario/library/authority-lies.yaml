@@ -19,3 +19,4 @@ faults:
 expect:
   agreement: violated
   validity: violated     # nobody but the liar had a say in what was recorded
+  learning: any

@@ -15,3 +15,5 @@ validation: {score: return, epsilon_global: 3 %}
 
 faults:
   - {kind: poison, hospital: last, attack: sign-flip, factor: 20, from_round: 6, until_round: 7}
+
+expect: {learning: violated}   # both poisoned rounds are rejected

@@ -18,3 +18,5 @@ protection:
 
 faults:
   - {kind: poison, hospital: last-1, attack: sign-flip, factor: 20, from_round: 3}
+
+expect: {learning: violated}

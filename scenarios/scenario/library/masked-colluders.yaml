@@ -20,3 +20,5 @@ protection:
 faults:
   - {kind: poison, hospital: last-4, attack: scaling, factor: 50, forges: true}
   - {kind: collude, hospitals: [last-4, last-2]}
+
+expect: {learning: violated}

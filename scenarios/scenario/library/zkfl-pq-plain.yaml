@@ -25,4 +25,4 @@ signature: Ed25519
 faults:
   - {kind: poison, hospital: last-1, attack: gaussian, sigma: 50, from_round: 4}
 
-expect: {containment: violated}
+expect: {containment: violated, learning: any}

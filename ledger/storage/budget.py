@@ -1,0 +1,105 @@
+"""A hospital's privacy budget: each update is booked on disk before it is signed or sent.
+
+    of a BudgetBook    {slot, update, patients}
+
+The ledger cannot serve as this book, because it misses updates of rounds that were lost. The book
+counts updates by patient and by block of data; `fl.accountant` turns a count into an epsilon.
+Source: docs/ledger-format.md.
+"""
+
+from collections import Counter
+from collections.abc import Mapping, Set
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated, Any
+
+from tclearn.crypto.digest import Digest
+
+from ..format.codec import codec
+from .guards import Guard
+from .journal import CONTENT_SIZE_MAX
+from .stores import MemoryJournal
+
+_FORMAT = "tclearn/budget/v1"
+
+Patients = Mapping[int, Set[int]]
+"""By block of data, the numbers of its patients. A patient has one number in all blocks."""
+
+_Bitmaps = tuple[tuple[int, Annotated[bytes, range(CONTENT_SIZE_MAX + 1)]], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class _Booking:
+    """An update that may have left the hospital."""
+
+    slot: int
+    update: Digest
+    patients: _Bitmaps | None = None
+    """By block, a bit for each patient it was trained on; None for those of the booking before."""
+
+
+_BOOKING = codec(_Booking)
+
+
+class BudgetBook(Guard):
+    """The book of one hospital. Like `SignState`, it is closed by any error while writing."""
+
+    def __init__(self, path: Path | MemoryJournal, *, durable: bool = True) -> None:
+        """Open the file and read it; see `SignState`.
+
+        Raises:
+            StoreError: When another guard holds it, it is damaged, or it cannot be written.
+        """
+        self._bookings: dict[tuple[int, Digest], _Booking] = {}
+        self._last: _Bitmaps = ()
+        self._uses: Counter[_Bitmaps] = Counter()
+        super().__init__(path, _FORMAT, durable=durable)
+        with self._journal.changing():
+            self._journal.replay(self._restore)
+            self._journal.rewrite(map(_BOOKING.write, self._bookings.values()))
+
+    def spent(self) -> Counter[int]:
+        """By patient, the number of updates that were trained on any of the patient's rows."""
+        found: Counter[int] = Counter()
+        for bitmaps, count in self._uses.items():
+            patients = {each for _, bitmap in bitmaps for each in _numbers(bitmap)}
+            found.update(dict.fromkeys(patients, count))
+        return found
+
+    def book(self, slot: int, update: Digest, patients: Patients, updates_max: int) -> bool:
+        """Book an update, unless a patient would exceed the budget; whether it may be sent.
+
+        The same update again, as after a crash, costs nothing.
+
+        Raises:
+            StoreError: When it could not be put on the disk; the update must not be sent then.
+        """
+        self._journal.check_open()
+        if (slot, update) in self._bookings:
+            return True
+        spent = self.spent()
+        if any(spent[each] >= updates_max for block in patients.values() for each in block):
+            return False
+        bitmaps = tuple((block, _bitmap(patients[block])) for block in sorted(patients))
+        record = _BOOKING.write(_Booking(slot, update, None if bitmaps == self._last else bitmaps))
+        with self._journal.changing():
+            self._restore(record)
+            self._journal.append(record)
+        return True
+
+    def _restore(self, value: Any) -> None:
+        booking = _BOOKING.read(value)
+        self._bookings[booking.slot, booking.update] = booking
+        self._last = self._last if booking.patients is None else booking.patients
+        self._uses[self._last] += 1
+
+
+def _bitmap(numbers: Set[int]) -> bytes:
+    found = bytearray(max(numbers, default=-1) // 8 + 1)
+    for number in numbers:
+        found[number // 8] |= 1 << number % 8
+    return bytes(found)
+
+
+def _numbers(bitmap: bytes) -> list[int]:
+    return [8 * at + bit for at, byte in enumerate(bitmap) for bit in range(8) if byte >> bit & 1]
