@@ -194,3 +194,9 @@ def test_a_leader_that_opens_sums_alone_refuses_one_that_is_not_what_was_proven(
     found = run(tmp_path, JOINT, protection=alone, proof=proof, faults=wrong, rounds=1)
     assert found.types == ["rejected", "end"]
     assert any("BAD_TOTAL" in line["reason"] for line in found.lines("refuse", "hospital-1"))
+
+
+def test_an_invalid_proof_convicts_its_author_in_the_same_round(tmp_path: Path) -> None:
+    forged = "{kind: poison, hospital: hospital-3, attack: scaling, factor: 50, forges: true}"
+    found = run(tmp_path, JOINT, proof={"norm_bound": 0.5}, faults=faults(forged), rounds=1)
+    assert found.types == ["evidence", "accepted", "end"]

@@ -74,7 +74,14 @@ class EncryptedAggregation(Aggregation):
         )
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
-        """Ask key-share holders to decrypt the sum; with too few of them there is no candidate."""
+        """Ask key-share holders to decrypt the sum; with too few of them there is no candidate.
+
+        A leader that has received an invalid proof proposes that evidence instead. No other
+        hospital has seen it, and the author would submit ciphertexts until this one leads again.
+        """
+        evidence = self._slot.mine.evidence.next_motion(self._slot.state)
+        if evidence is not None:
+            return self._slot.propose(*evidence)
         self._sum = SumOpening(self._rule, self._slot.number, self._keys, parts)
         self._requests = []
         return self._ask_others(self._sum)
