@@ -1,0 +1,50 @@
+"""The classical six steps as text and JSON."""
+
+from dataclasses import asdict
+from typing import Final
+
+from tclearn.crypto.classical import Suite
+
+from ..articles.classical import SOURCES, ClassicalRun
+from ..articles.six_steps import Step
+from ..text.parts import Facts, Output, Part, Table, bad, good
+from ..text.words import percent, size
+
+_SUITES: Final = {
+    Suite.CLASSICAL: "X25519, ECDSA P-256",
+    Suite.POST_QUANTUM: "ML-KEM-768, ML-DSA-65",
+}
+_STEPS: Final = {
+    Step.CERTIFICATE: ("I    certificate of the learner", "another authority"),
+    Step.SESSION_KEY: ("II   session keys", "one bit flipped"),
+    Step.BATCH: ("III  encrypted batches", "one bit flipped"),
+    Step.HASH: ("IV   hashes of the batches", "one bit flipped"),
+    Step.SIGNATURE: ("V    signatures of the hashes", "one bit flipped"),
+    Step.MODEL: ("VI   signed model", "another model and hash"),
+}
+"""What each step sends, and how the attacker tampers with it."""
+
+
+def classical_output(cohort: str, suite: Suite, run: ClassicalRun) -> Output:
+    """Show the steps, and who has read how many records."""
+    rows = [
+        (
+            *_STEPS[each.step],
+            good("refused") if each.refusal else bad("accepted"),
+            size(each.size_bytes),
+        )
+        for each in run.steps
+    ]
+    today = f"read {run.recorder_reads} of {run.records} records today"
+    learned = f"read {run.learner_reads} of {run.records} records"
+    facts = [
+        *([("refused", run.refused)] if run.refused else []),
+        ("model", f"{percent(run.test_score)} on held-out records"),
+        ("recorder", f"{today}, {run.recorder_reads_later} once X25519 is broken"),
+        ("learner", f"{learned}; in `tclearn run quickstart` no record leaves its hospital"),
+    ]
+    title = f"{cohort}: {len(SOURCES)} sources, one learner; {_SUITES[suite]}, AES-256-GCM, SHA-256"
+    table = Table(("step", "tampering", "result", "sent"), rows)
+    parts: list[Part] = [title, "", table, "", Facts(facts)]
+    status = 0 if all(each.refusal for each in run.steps) else 1
+    return Output(parts, {"cohort": cohort, "suite": suite.value, **asdict(run)}, status)
