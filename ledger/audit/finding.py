@@ -7,6 +7,7 @@ from enum import IntEnum, StrEnum
 from tclearn.crypto.keys.identity import NodeId
 
 from ..evidence.files import Evidence
+from ..format.norm import NormRule
 
 
 class Level(IntEnum):
@@ -201,6 +202,8 @@ class AuditReport:
     passed_over: tuple[str, ...] = ()
     """Files in the folders of the ledger that are no part of it, relative to the run: nobody read
     them."""
+    norm: NormRule | None = field(default=None, kw_only=True)
+    """What the proofs are about; None without proofs, or if the replicas disagree on it."""
     replayed: Mapping[str, int] | None = None
     """How much was judged again and replayed, at the levels that do."""
 

@@ -8,11 +8,12 @@ from types import MappingProxyType
 from typing import Final
 
 from tclearn.crypto.errors import ProviderError
-from tclearn.crypto.keys.providers.choice import ProviderStatus, choose
+from tclearn.crypto.keys.providers.choice import ProviderStatus, choose, liboqs_ml_kem
+from tclearn.crypto.keys.providers.liboqs import BUILD_COMMANDS
 from tclearn.crypto.keys.signature import Algorithm, providers
 from tclearn.installing import pip_install
 
-from ..text.parts import Output, Part, Table, Text, bad, good, unsure
+from ..text.parts import Output, Part, Table, Text, Verbatim, bad, good, unsure
 from .libraries import MODULES, failures
 
 _BUILDS: Final[Mapping[str, Sequence[str]]] = MappingProxyType(
@@ -46,6 +47,7 @@ def examine() -> Output:
     broken = _broken([name for name, state in everything.items() if state is not None])
     missing = sorted(name for name, state in needed.items() if state is None)
     healthy = signer is not None and not missing and not broken
+    ml_kem = "liboqs" if signer is not None and liboqs_ml_kem() else "openssl"
     data = {
         "healthy": healthy,
         "python": platform.python_version(),
@@ -55,6 +57,7 @@ def examine() -> Output:
         "missing": missing,
         "broken": broken,
         "signer": signer,
+        "ml_kem": ml_kem,
         "obstacle": obstacle,
         "providers": [_described(each) for each in signers],
     }
@@ -72,7 +75,8 @@ def examine() -> Output:
     for name, reason in broken.items():
         again = pip_install("--force-reinstall", name, *_BUILDS.get(name, ()))
         parts += ["", f"{name} cannot be loaded: {reason}", f"install it again: {again}"]
-    parts += ["", *_providers(signers), "", obstacle or f"runs are signed by {signer}", ""]
+    chosen = f"runs are signed by {signer}; channels use the ML-KEM of {ml_kem}"
+    parts += ["", *_providers(signers), "", obstacle or chosen, ""]
     return Output(
         [*parts, good("ready") if healthy else bad("not ready")], data, 0 if healthy else 2
     )
@@ -109,6 +113,9 @@ def _providers(signers: Sequence[ProviderStatus]) -> Iterator[Part]:
     for each in signers:
         if each.reason:
             yield from ("", f"{each.name}: {each.reason}")
+        if each.name == "liboqs" and not each.available:
+            yield "It is optional. With git, gcc, cmake and ninja (tried on Debian 12 only):"
+            yield Verbatim("".join(f"  {line}\n" for line in BUILD_COMMANDS))
 
 
 def _broken(names: Sequence[str]) -> dict[str, str]:

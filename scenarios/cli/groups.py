@@ -3,8 +3,15 @@
 from collections.abc import Mapping
 from typing import Final
 
+USES: Final = (
+    ("run a coalition", "tclearn run quickstart"),
+    ("audit its ledger", "tclearn audit runs/quickstart"),
+    ("find its limits", "tclearn study two-thirds"),
+)
+"""The three uses of the program, each with a first command."""
+
 SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
-    "First steps": ("quickstart", "honest", "fedavg", "scanners", "dose-planning"),
+    "First steps": ("quickstart", "honest", "fedavg", "scanners"),
     "Agreement and faults": (
         "scp-honest",
         "scp-hierarchical",
@@ -45,8 +52,8 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "norm-proof",
         "norm-proof-forged",
         "zkfl-pq",
+        "zkfl-pq-he",
         "zkfl-pq-plain",
-        "screening",
     ),
     "Governance": (
         "members-change",
@@ -56,6 +63,7 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "peer-review",
         "opinions",
     ),
+    "Screening and planning": ("screening", "dose-planning"),
 }
 """Scenarios by what they are about."""
 
@@ -72,7 +80,12 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "committee",
         "real-trust-graphs",
     ),
-    "Latency and cost": ("round-latency", "network-loss", "proof-cost", "price-of-secrecy"),
+    "Latency and cost": (
+        "round-latency",
+        "network-loss",
+        "proof-cost",
+        "price-of-secrecy",
+    ),
     "Attacks and defences": (
         "honest-majority",
         "rules-against-attacks",

@@ -7,7 +7,8 @@ from typing import Any, TypeVar
 
 from tclearn.ledger.audit import AuditReport, audit_run
 
-from ..replay.comparison import Comparison, compare
+from ..replay.comparison import Comparison
+from ..reports.compared import compare_with_security
 from ..runs.results import RunResult, load_run
 from ..scenario.given import Source, checked, document_given, is_text
 from ..text.markup import Displayable
@@ -66,7 +67,7 @@ def audited(run: "RunResult | str | Path") -> PrintedAudit:
 def compared(runs: Sequence["RunResult | str | Path"]) -> PrintedComparison:
     """Set runs side by side."""
     found = [each if isinstance(each, RunResult) else load_run(each) for each in runs]
-    return _as(PrintedComparison, compare(found))
+    return _as(PrintedComparison, compare_with_security(found))
 
 
 def quorums_of(

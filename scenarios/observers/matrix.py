@@ -26,6 +26,9 @@ from .on_disk import epochs_of, members_of, recorded
 from .patients import Reconstruction, check_invertible, reconstruct
 from .years import DEFAULT, KEYS_SUITE, NAMES, Algorithm, Years, opens, steps
 
+ONE_HOSPITAL: Final = "one hospital"
+"""How the name of the observer begins that is a single member."""
+
 TOGETHER_MAX: Final = 8
 """Rows for hospitals that put together what they have, at most."""
 
@@ -198,7 +201,7 @@ def _observers(
         yield f"the same in {year}, once {names} {verb} broken", known, session
     for count in range(1, min(len(nodes), TOGETHER_MAX + 1)):
         those = frozenset(nodes[:count])
-        name = f"{count} hospitals together" if count > 1 else f"one hospital ({nodes[0]})"
+        name = f"{count} hospitals together" if count > 1 else f"{ONE_HOSPITAL} ({nodes[0]})"
         yield name, Knowledge(coalition, those, epochs), members(those)
     for node in sorted(set(nodes) - staying, key=natural):
         own = frozenset((node,))

@@ -132,6 +132,8 @@ def _outcome(runs: Sequence[RunResult]) -> Iterator[Line]:
     yield Line("models rejected", "count", tuple(each.rejected for each in facts))
     yield Line("score on G, first", "ppm", tuple(each.first for each in scores))
     yield Line("score on G, final", "ppm", tuple(each.final for each in scores), "more")
+    tested = tuple((each.test_score or {}).get("coalition") for each in facts)
+    yield Line("score on T", "ppm", tested, "more")
     yield Line("loss on G, final", "loss", tuple(each.final for each in losses), "less")
     yield Line("simulated time", "us", tuple(each.simulated_us for each in facts), "less")
     yield Line("nodes caught", "count", tuple(_length(each.accused) for each in facts))

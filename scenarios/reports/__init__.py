@@ -9,6 +9,7 @@ __all__ = [
     "animation",
     "audit_report",
     "chart",
+    "compared",
     "data_dictionary",
     "document",
     "drawing",

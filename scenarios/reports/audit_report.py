@@ -19,6 +19,7 @@ from tclearn.ledger.audit.subject import Subject
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.segments import segment_path
 
+from ..runs.norm_proofs import rule_words
 from ..system.files import check_new, check_page, write_new, write_page
 from ..text.markup import PAGE_BEGINNING, Markup, join, tag
 from ..text.shell import command_line, shell_word
@@ -127,6 +128,9 @@ def checked(report: AuditReport) -> Iterator[str]:
         f" ({counts.verified} different), {counts.cosignatures} cosignatures,"
         f" {counts.blobs} model files" + (f", {counts.proofs} proofs" if counts.proofs else "")
     )
+    if counts.proofs and report.norm is not None and not report.findings:
+        updates = plural(counts.proofs, "update")
+        yield f"{rule_words(report.norm)} for {updates}, verified by this audit"
     if report.replayed is not None:
         words = (f"{count} {name.replace('_', ' ')}" for name, count in report.replayed.items())
         yield f"replay: {', '.join(words)}"

@@ -86,9 +86,13 @@ def _gradient_privacy(measured: Measured) -> Dimension:
     if not recorded.update_count:
         return _unmeasured(name, formula, "no update was recorded")
     together = recorded.update_count - recorded.alone_count
-    by_model = recorded.alone_count * (traffic.clear_share("model") or 0.0)
-    hidden = measured.hides_updates
-    by_update = 0.0 if hidden else together * (traffic.clear_share("update") or 0.0)
+    wire = measured.wire
+    models, updates = (
+        (traffic.clear_share(stage) or 0.0) if wire is None else wire.readable / max(1, wire.sent)
+        for stage in ("model", "update")
+    )
+    hidden = measured.encrypts_updates or recorded.hidden_count == recorded.update_count
+    by_model, by_update = recorded.alone_count * models, 0.0 if hidden else together * updates
     seen = by_model + by_update
     ways = []
     if by_model:
@@ -96,9 +100,11 @@ def _gradient_privacy(measured: Measured) -> Dimension:
     if by_update:
         ways.append(f"{together} on the way to whoever leads the round")
     how = f"in clear: {' and '.join(ways)}" if ways else "hidden" if hidden else "sealed"
+    if measured.encrypts_updates:
+        how += " from outsiders, but a malicious member can decrypt them"
     sentence = (
-        f"{recorded.update_count} updates travelled {how}; what can be rebuilt of the records"
-        " behind them (gradient inversion) is not measured here"
+        f"{recorded.update_count} updates travelled {how}; `tclearn sees --patients` shows what"
+        " members read, and what gradient inversion makes of it"
     )
     inputs = (
         ("updates", recorded.update_count),
@@ -173,8 +179,12 @@ def _of_bytes(
         return _unmeasured(name, formula, "the run has no tables of its traffic")
     size, clear = sum(traffic.size_bytes.values()), sum(traffic.clear_bytes.values())
     why = ": no message is sealed" if clear == size else ""
-    if later and not measured.seal_lasts:
-        clear, why = size, ": X25519 alone seals them"
+    if (wire := measured.wire) is not None and wire.sent:
+        size, clear = wire.sent, wire.readable_later if later else wire.readable
+        why = f" (tried on every message{' with the X25519 private keys' if later else ''})"
+    elif clear < size:
+        clear = size if later and not measured.seal_lasts else clear
+        why = " (this follows from `protection.transport`; the run did not measure it)"
     said = sentence.format(clear=f"{clear:,}", size=f"{size:,}", why=why)
     return Dimension(name, 1 - clear / size, formula, (("bytes sent", size), (read, clear)), said)
 

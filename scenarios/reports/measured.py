@@ -22,6 +22,7 @@ from tclearn.ledger.state import ChainState
 
 from ..runs.errors import ReportError
 from ..runs.results import RunResult
+from ..runs.summary import WireBytes
 from ..runs.walk import Step, walk
 from ..runtime.findings import Status
 from ..scenario.quorum_sets import declared_quorum_sets
@@ -103,8 +104,10 @@ class Measured:
     """What the run found of each invariant; empty where it did not come to an end."""
     busy_us: int | None
     """Simulated computing time of all hospitals."""
-    hides_updates: bool = False
-    """Whether single updates are masked or encrypted."""
+    encrypts_updates: bool = False
+    """Whether hospitals spent time on the homomorphic encryption of updates."""
+    wire: WireBytes | None = None
+    """What an outsider read of the encrypted messages; None if the run did not measure it."""
     seal_lasts: bool = True
     """Whether what seals messages, if anything does, stands against a quantum computer."""
 
@@ -134,15 +137,16 @@ def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) ->
     traffic, busy_us = _traffic(run)
     hospitals, protection = run.scenario.hospitals, run.scenario.protection
     return Measured(
-        _recorded(run),
-        audit_run(run.path, AuditOptions(Level.L3), progress),
-        traffic,
-        tolerated_count(run.scenario),
-        (len(hospitals) - 1) // 3,
-        _invariants(run),
-        busy_us,
-        protection is not None and protection.aggregation != "clear",
-        protection is None or protection.transport != "classical",
+        recorded=_recorded(run),
+        audit=audit_run(run.path, AuditOptions(Level.L3), progress),
+        traffic=traffic,
+        tolerated_count=tolerated_count(run.scenario),
+        third_count=(len(hospitals) - 1) // 3,
+        invariants=_invariants(run),
+        busy_us=busy_us,
+        encrypts_updates=traffic is not None and "encrypt" in set(run.stages["stage"]),
+        wire=run.facts.wire,
+        seal_lasts=protection is None or protection.transport != "classical",
     )
 
 

@@ -11,6 +11,7 @@ from typing import Literal
 
 from tclearn.ledger.audit import Judgement
 
+from ..runs.norm_proofs import rule_words
 from ..scenario.units import PPM
 from ..text.words import duration, size
 from .measured import Measured, Recorded
@@ -194,7 +195,9 @@ def _privacy(measured: Measured) -> tuple[Check, ...]:
         Check(
             "the update of a single hospital is hidden",
             0 < updates == hidden,
-            f"{hidden} of {updates} updates hidden in a sum",
+            "encrypted, but not hidden from a malicious member"
+            if measured.encrypts_updates
+            else f"{hidden} of {updates} updates hidden in a sum",
         ),
     )
 
@@ -216,10 +219,23 @@ def _transparency(measured: Measured) -> tuple[Check, ...]:
         ),
         Check(
             "an update can be checked without being shown",
-            0 < recorded.update_count == recorded.proven_count,
-            f"{recorded.proven_count} of {recorded.update_count} updates proven",
+            0 < recorded.update_count == recorded.proven_count <= _verified_count(measured),
+            _proofs(measured, recorded.update_count),
         ),
     )
+
+
+def _verified_count(measured: Measured) -> int:
+    """Proofs that the audit verified; none count if one is invalid."""
+    invalid = any(each.code.startswith("BAD_PROOF") for each in measured.audit.findings)
+    return 0 if invalid else measured.audit.counters.proofs
+
+
+def _proofs(measured: Measured, update_count: int) -> str:
+    rule, count = measured.audit.norm, min(_verified_count(measured), update_count)
+    if rule is None or not count:
+        return f"0 of {update_count} updates have a verified norm proof"
+    return f"{rule_words(rule)} for {count} of {update_count} updates, verified by the audit"
 
 
 def _fairness(measured: Measured, tolerated_loss_ppm: int) -> tuple[Check, ...]:

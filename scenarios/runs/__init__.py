@@ -7,6 +7,7 @@ __all__ = [
     "RUNS_FOLDER",
     "anchoring",
     "audit_files",
+    "dosing",
     "errors",
     "frame",
     "history",

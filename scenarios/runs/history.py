@@ -14,6 +14,8 @@ from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, RecordType, decode_block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.checkpoint import Note
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.norm import NormRule
 from tclearn.ledger.format.notice import (
     OpinionNotice,
     RollBackNotice,
@@ -42,6 +44,8 @@ class Entry:
     """Its core hash."""
     record: StoredRecord
     """Where it stands."""
+    norm: NormRule | None
+    """What the genesis of its replica requires to be proven of every update."""
 
 
 def replica_directory(run: Path, replica: str | None) -> Path:
@@ -68,11 +72,14 @@ def entries(directory: Path) -> Iterator[Entry]:
     Raises:
         StoreError: At the first record that is none.
     """
+    norm = None
     try:
         for record in read_records(directory):
             if isinstance(record, StoredRecord):
                 block, value = decode_block(record.payload)
-                yield Entry(block, value, record)
+                if isinstance(block.core.body, Genesis):
+                    norm = block.core.body.norm
+                yield Entry(block, value, record, norm)
     except Violation as violation:
         raise StoreError(f"{directory}: {violation}; see tclearn audit") from None
 

@@ -27,16 +27,17 @@ from tclearn.ledger.format.seal import VerdictSeal, VoteSeal
 from tclearn.ledger.storage.blobs import BlobStore
 
 from ..runs.history import Entry, ModelAt, Rated, entries
+from ..runs.norm_proofs import rule_words
 from ..text.parts import Facts, Output, Part, Table, Text, bad, good
 from ..text.shell import shell_word
-from ..text.words import percent, seconds, short_digest
+from ..text.words import percent, plural, seconds, short_digest
 
 _NOT_CHECKED = "the records before it, and so whether it was its proposer's turn"
 
 
 def log_output(replica: Path) -> Output:
     """Show the history of a replica, one block per line."""
-    blocks = [_row(entry) for entry in entries(replica)]
+    blocks = [_row(entry) | {"proof": _proven(entry)} for entry in entries(replica)]
     rows = [
         (
             str(row["height"]),
@@ -50,7 +51,13 @@ def log_output(replica: Path) -> Output:
         for row in blocks
     ]
     columns = ("height", "type", "proposer", "what", "votes", "proposed", "core hash")
-    return Output([Table(columns, rows)], {"replica": replica.name, "blocks": blocks})
+    parts: list[Part] = [Table(columns, rows)]
+    if proven := [row["proof"] for row in blocks if row["proof"]]:
+        parts += ["", f"{proven[0]} for every update in {plural(len(proven), 'block')}"]
+        parts.append(
+            "verified by each hospital with a verdict in the block: see tclearn ledger show"
+        )
+    return Output(parts, {"replica": replica.name, "blocks": blocks})
 
 
 def _score(global_score: int | None) -> str:
@@ -154,6 +161,7 @@ def _block(entry: Entry, run: Path) -> Iterator[Part]:
         ("proposer", core.proposer or "-"),
         ("time", seconds(core.time_us)),
         *_body_facts(entry.block, run),
+        *_proof_facts(entry),
         ("voters", ", ".join(map(_vote, sorted(seal.votes, key=_by_name))) or "-"),
         ("stored in", f"{where}, {len(entry.record.payload)} bytes"),
     )
@@ -165,6 +173,21 @@ def _block(entry: Entry, run: Path) -> Iterator[Part]:
         rows.append((verdict.node, accepts, verdict.reason, *scores))
     if rows:
         yield from ("", Table(("verdict of", "accepts", "reason", "G", "L"), rows))
+
+
+def _proven(entry: Entry) -> str:
+    """What the block records as proven of its updates; empty if they carry no proofs."""
+    body = entry.block.core.body
+    updates = body.updates if isinstance(body, ModelCandidate | CollectionCandidate) else ()
+    has_proofs = bool(updates) and all(each.proof is not None for each in updates)
+    return rule_words(entry.norm) if has_proofs and entry.norm is not None else ""
+
+
+def _proof_facts(entry: Entry) -> Iterator[tuple[str, str]]:
+    if proven := _proven(entry):
+        judges = ", ".join(each.node for each in sorted(entry.block.seal.verdicts, key=_by_name))
+        yield "proofs", f"{proven} for each update"
+        yield "verified by", f"{judges} (by their verdicts)" if judges else "-"
 
 
 def _by_name(said: VoteSeal | VerdictSeal) -> Any:

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from ..errors import SimulationError
+from ..runs.norm_proofs import proven_words
 from ..runs.results import RunResult
 from ..runs.summary import Summary
 from ..runs.words import measured
@@ -56,7 +57,7 @@ def exit_status(result: RunResult) -> int:
     return 3 if found == {Status.UNDECIDED} else 1
 
 
-def round_line(row: "RoundRow") -> Text:
+def round_line(row: "RoundRow", scenario: Scenario) -> Text:
     """Describe one block, with the simulated time of its decision."""
     kind = row.type.value
     reasons = [f"{count} x {reason}" for reason, count in row.reject_reasons.items()]
@@ -65,6 +66,8 @@ def round_line(row: "RoundRow") -> Text:
     votes = f"{row.accept_count} of {row.member_count} accept"
     votes += f": {', '.join(reasons)}" if reasons else ""
     what = row.about or f"G {percent(row.global_score):>7}"
+    if scenario.proof is not None and row.authors:
+        what += f"  {proven_words(scenario.proof.norm_bound)}"
     return (
         f"{row.height:4d}  ",
         _STYLES.get(kind, Span)(kind.ljust(TYPE_WIDTH)),

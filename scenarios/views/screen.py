@@ -13,6 +13,7 @@ def screening_output(title: str, found: Screening, more: Mapping[str, Any]) -> O
     costs = found.costs
     sizes = (costs.record_bytes, costs.model_bytes, costs.score_bytes)
     facts = [
+        *(found.diagnoses.rows() if found.diagnoses else ()),
         ("same class as in plaintext", f"{found.same_class:.1%}"),
         ("same as the trained model", f"{found.same_as_learned:.1%}"),
         ("AUC trained, encrypted", f"{_area(found.auc_learned)}, {_area(found.auc_encrypted)}"),

@@ -9,7 +9,9 @@ from ..replay.report import ReplayReport
 from ..text.parts import Output, Part, Table, bad, unsure
 
 
-def observers_output(run: Path, matrix: Matrix | None, report: ReplayReport) -> Output:
+def observers_output(
+    run: Path, matrix: Matrix | None, report: ReplayReport, *, patients: bool, limit: str | None
+) -> Output:
     """Show one row per observer; `matrix` is None if the run could not be replayed."""
     data = {
         "run": str(run),
@@ -18,7 +20,12 @@ def observers_output(run: Path, matrix: Matrix | None, report: ReplayReport) -> 
         "unchecked": list(report.unchecked),
     }
     status = 3 if matrix is None else 1 if report.findings else 0
-    return Output(_parts(matrix, report), data, status)
+    parts = list(_parts(matrix, report))
+    if patients and matrix is not None:
+        parts += ["", *_reconstructions(matrix)]
+    if limit is not None:
+        parts += ["", unsure(limit)]
+    return Output(parts, data, status)
 
 
 def _parts(matrix: Matrix | None, report: ReplayReport) -> Iterator[Part]:
@@ -39,6 +46,26 @@ def _parts(matrix: Matrix | None, report: ReplayReport) -> Iterator[Part]:
         yield bad("the replay differs from the recorded run"), ": see tclearn replay"
     for each in report.unchecked:
         yield unsure("not compared"), f" {each}"
+
+
+def _reconstructions(matrix: Matrix) -> Iterator[Part]:
+    rows = []
+    for row in matrix.rows:
+        cells, found = ["nothing"], row.reconstruction
+        if found is not None:
+            mean, _, high = found.gain
+            gain = f"{mean:+.3f}±{high - mean:.3f}"
+            held_out = "-" if found.held_out is None else f"{found.held_out:.3f}"
+            correlations = f"{found.attack:.3f}", f"{found.class_mean:.3f}"
+            cells = [str(found.patients), *correlations, gain, held_out]
+        rows.append((row.observer, *cells))
+    yield Table(("who", "records", "attack", "class mean", "difference", "on T"), rows)
+    yield ""
+    yield "attack: mean correlation of a record with the nearest one that inversion yields"
+    yield "class mean: the same with the mean of the patient's class on G, which needs no attack"
+    yield "difference: with its 95 % confidence interval over patients"
+    yield "on T: the attack scored on patients who are in no update; this much is coincidence"
+    yield "A stronger attack may find more."
 
 
 def _share(opened: int, there: int) -> str:

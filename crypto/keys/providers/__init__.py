@@ -1,3 +1,3 @@
 """The signature libraries, one module each; ``crypto.keys.signature`` chooses among them."""
 
-__all__ = ["choice", "interface"]
+__all__ = ["choice", "interface", "liboqs"]

@@ -17,10 +17,10 @@ from ...scenario.shipped import (
     entries,
     is_shipped,
 )
-from ...text.parts import Output, Part, Table, Text, Verbatim, bold
+from ...text.parts import Facts, Output, Part, Table, Text, Verbatim, bold
 from ..bar import progress_bar
 from ..command import command
-from ..groups import SCENARIO_GROUPS, STUDY_GROUPS
+from ..groups import SCENARIO_GROUPS, STUDY_GROUPS, USES
 from ..options import SetOption, complete_scenarios, complete_studies
 
 _PACKAGE: Final = Path(version.__file__).parent
@@ -41,7 +41,7 @@ def list_() -> Output:
         kind: [{"name": name, "description": text} for name, text in descriptions.items()]
         for kind, descriptions in (("scenarios", scenarios), ("studies", studies))
     }
-    parts: list[Part] = [_grouped("scenario", scenarios, SCENARIO_GROUPS), ""]
+    parts: list[Part] = [Facts(USES), "", _grouped("scenario", scenarios, SCENARIO_GROUPS), ""]
     return Output([*parts, _grouped("study", studies, STUDY_GROUPS)], data)
 
 

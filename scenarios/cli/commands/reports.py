@@ -110,11 +110,11 @@ def compare(
         ),
     ] = None,
 ) -> Output:
-    """Compare runs: their settings, results and costs.
+    """Compare runs: their settings, results, costs and measures of security.
 
     For two runs with the same genesis, also show where their chains differ.
     """
-    from ...replay import comparison
+    from ...reports.compared import compare_with_security
     from ...runs.anchoring import ANCHOR_SUFFIX
     from ...runs.results import load_run
     from ...views.compare import comparison_output
@@ -124,7 +124,9 @@ def compare(
         chosen = [*chosen, *newest_runs(COMPARED_MIN - len(chosen), chosen)]
     # `runs/*` also matches the anchors next to the runs.
     loaded = [load_run(each) for each in chosen if not each.name.endswith(ANCHOR_SUFFIX)]
-    return comparison_output(comparison.compare(loaded))
+    with progress_bar() as bar:
+        bar.step("auditing the runs")
+        return comparison_output(compare_with_security(loaded))
 
 
 @command(
@@ -188,6 +190,7 @@ def _instances(scenario: "Scenario", run: Path, node: str | None) -> frozenset[s
 @command(
     commands,
     "sees runs/quickstart",
+    "sees runs/quickstart --patients",
     "sees runs/zkfl-pq --breaks x25519=2032 --breaks ml-kem-768=2060",
     runs_code=True,
 )
@@ -200,6 +203,10 @@ def sees(
             help="When x25519, ml-kem-768 or bfv-8192 is broken, or never; repeatable.",
         ),
     ] = None,
+    patients: Annotated[
+        bool,
+        typer.Option("--patients", help="Also reconstruct patients by gradient inversion."),
+    ] = False,
     data: DataOption = None,
 ) -> Output:
     """Show which updates, sums and models each observer of a run can read.
@@ -211,12 +218,14 @@ def sees(
     """
     from ...observers.years import read_years
     from ...runs.results import load_run
+    from ...runs.words import secrecy_limit
 
-    load_run(directory)  # refuses what is no run before torch is loaded
+    limit = secrecy_limit(load_run(directory).scenario)  # refuses a non-run before torch loads
     years = read_years(breaks or ())
     with progress_bar() as bar:
         bar.step("loading torch and the data")
         from ...observers.matrix import observe
         from ...views.sees import observers_output
 
-        return observers_output(directory, *observe(directory, bar.step, data, years))
+        found = observe(directory, bar.step, data, years, patients=patients)
+        return observers_output(directory, *found, patients=patients, limit=limit)

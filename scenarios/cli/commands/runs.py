@@ -13,7 +13,7 @@ import typer
 
 from ...errors import MisfitError, ScenarioError
 from ...system.signals import stop_on_signal
-from ...text.parts import Output
+from ...text.parts import Output, unsure
 from ...text.shell import command_line
 from ...text.words import percent, seconds
 from ..bar import progress_bar
@@ -24,6 +24,7 @@ from ..options import DataOption, QuietOption, ScenarioArgument, SeedOption, Set
 if TYPE_CHECKING:
     from ...coalition.outcome import RoundRow
     from ...runs.running import Progress
+    from ...scenario.scenario import Scenario
 
 LINE_COUNT_MAX: Final = 60
 """Rounds printed during a run; longer runs print the rejected ones and every n-th."""
@@ -71,7 +72,7 @@ def run(
     repeat = repeating(scenario, loaded, settings)
     stored = command_line(without_places(repeat))
     try:
-        with _round_printer(loaded.rounds, quiet=quiet) as progress:
+        with _round_printer(loaded, quiet=quiet) as progress:
             result = running.run(loaded, out, progress, stopping=_stopping, repeat=stored)
     except MisfitError as error:
         raise placed(error, scenario, with_seed(settings, seed)) from None
@@ -90,31 +91,35 @@ def _resume(directory: Path, data: Path | None, *, quiet: bool) -> Output:
     from ...views.run import run_output
 
     inputs = inputs_to_go_on(directory, data)
-    with _round_printer(inputs.scenario.rounds, quiet=quiet) as progress:
+    with _round_printer(inputs.scenario, quiet=quiet) as progress:
         result = go_on(directory, inputs, progress, stopping=_stopping)
     output = run_output(result, result.facts.repeat or "")
     return replace(output, parts=()) if quiet else output
 
 
 @contextmanager
-def _round_printer(rounds: int, *, quiet: bool) -> Iterator["Progress"]:
+def _round_printer(scenario: "Scenario", *, quiet: bool) -> Iterator["Progress"]:
     """Print rounds above a progress bar as they are decided."""
+    from ...runs.words import secrecy_limit
     from ...views.run import round_line
 
+    rounds = scenario.rounds
     every = -(-rounds // LINE_COUNT_MAX)
 
     def show(row: "RoundRow") -> None:
         score = "" if row.global_score is None else f", G {percent(row.global_score)}"
         bar.step(f"round {row.height}{score}, simulated {seconds(row.decided_us)}", row.height)
         if row.height % every == 0 or row.type.value == "rejected":
-            bar.tell(round_line(row))
+            bar.tell(round_line(row, scenario))
 
     with progress_bar(counted=True, on_stdout=True, hidden=quiet) as bar:
+        if limit := secrecy_limit(scenario):
+            bar.tell(unsure(limit))
         bar.step("loading torch and the data", total=rounds + 1)
         yield show
 
 
-@command(commands, "screen", "screen --cohort ageing --patients 100", "screen runs/mine")
+@command(commands, "screen --cohort ageing --patients 100", "screen", "screen runs/mine")
 def screen(
     directory: Annotated[
         Path | None,
@@ -124,7 +129,8 @@ def screen(
         str | None,
         typer.Option(
             metavar="NAME|FILE",
-            help="breast-cancer, ageing, or the table oasis_longitudinal.csv of OASIS-2.",
+            help="ageing (dementia, synthetic), the table oasis_longitudinal.csv of OASIS-2, or "
+            "breast-cancer (the default).",
         ),
     ] = None,
     model: Annotated[
