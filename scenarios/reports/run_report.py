@@ -10,10 +10,12 @@ from tclearn.ledger.errors import LedgerError
 
 from ..adversaries import expanded
 from ..errors import SimulationError
+from ..runs.dosing import dosing_rows
 from ..runs.errors import ReportError
+from ..runs.norm_proofs import proof_rows
 from ..runs.results import RunResult
 from ..runs.summary import FAILED, RUNNING, Summary
-from ..runs.words import privacy_words
+from ..runs.words import cheat_rows, privacy_words, secrecy_limit
 from ..runtime.findings import Ending
 from ..scenario.scenario import Scenario
 from ..text.parts import Role
@@ -70,7 +72,7 @@ def run_page(
         "tclearn · report of a run",
         scenario.name,
         story(run, charged),
-        scenario.description,
+        " ".join(filter(None, (scenario.description, secrecy_limit(scenario)))),
         _verdict(_stated(run), audit),
         tuple(_run_facts(run, charged)),
         (
@@ -81,7 +83,8 @@ def run_page(
             Section(
                 "cost",
                 "Time and traffic",
-                "Time is simulated; messages have their real sizes.",
+                "Time is simulated from a cost profile. Messages have their real sizes; what the "
+                "transport's encryption adds is computed from its format.",
                 tuple(_or_absent("Latency, messages and costs", lambda: traffic_charts(run))),
             ),
             Section(
@@ -257,6 +260,11 @@ def _run_facts(run: RunResult, charged: Sequence[Charge]) -> Iterator[tuple[str,
         first, final = facts.global_score.first, facts.global_score.final
         yield "score on G", f"{percent(first)} → {percent(final)}"
     yield from _on_test(facts)
+    yield from dosing_rows(facts.dosing) if facts.dosing else ()
+    if facts.screening is not None and facts.screening.diagnoses is not None:
+        yield from facts.screening.diagnoses.rows()
+    yield from proof_rows(facts.proofs) if facts.proofs else ()
+    yield from cheat_rows(facts.cheats) if facts.cheats else ()
     if facts.simulated_us is not None:
         yield "simulated time", seconds(facts.simulated_us)
     if run.status in frozenset(Ending) and facts.reason:
