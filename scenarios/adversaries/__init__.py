@@ -13,7 +13,6 @@ __all__ = [
     "interposer",
     "interposer_of",
     "lying_hospitals",
-    "mutation",
     "plan_split",
     "splitting",
     "stopping_hospitals",

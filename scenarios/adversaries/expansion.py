@@ -11,8 +11,7 @@ from itertools import permutations
 from tclearn.consensus.quorums.sets import QuorumSets, is_quorum_slice
 from tclearn.crypto.keys.identity import NodeId
 
-from ..scenario.faults import Fault, Firewall, Partition, Twin, twin_of
-from ..scenario.lies import Slices, Split
+from ..scenario.faults import Fault, Firewall, Partition, Slices, Split, Twin, twin_of
 from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
 from .splitting import Splitting, convinced, divided_by, minimum_splitting

@@ -16,8 +16,7 @@ from tclearn.crypto.keys.identity import NodeId
 from ..errors import SimulationError
 from ..runtime.findings import Status
 from ..runtime.trace import Word
-from ..scenario.faults import Fault, Partition, hospital_of
-from ..scenario.lies import Collude
+from ..scenario.faults import Collude, Fault, Partition, hospital_of
 from .properties import Property
 from .run import TrialOutcome, run_trial
 from .shrinking import ddmin, shrink

@@ -28,8 +28,7 @@ from tclearn.ledger.state import ChainState
 
 from ..adversaries.interposer import Interposer, interposer_of
 from ..runtime.findings import Ending, Invariant, Status
-from ..scenario.faults import Poison
-from ..scenario.lies import Bias, Collude
+from ..scenario.faults import Bias, Collude, Poison
 from ..scenario.scenario import Scenario
 from .founding import Coalition, batch_training_of
 from .hospital.judgement import REFUSALS_MAX, judge_end

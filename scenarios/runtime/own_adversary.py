@@ -22,8 +22,7 @@ from tclearn.crypto.keys.identity import NodeId, natural
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.statement import check_recordable
 
-from ..scenario.faults import Fault, hospital_of
-from ..scenario.lies import LIARS, OwnLie
+from ..scenario.faults import LIARS, Fault, OwnLie, hospital_of
 from ..scenario.own_code import STEP_SECONDS_MAX, Own, own
 from ..scenario.streams import stream_seed
 from .clock import Scheduler

@@ -18,7 +18,7 @@ from ..adversaries.conduct import (
     lying_hospitals,
     may_lose,
 )
-from ..scenario.faults import Crash, Fault, Partition
+from ..scenario.faults import Fault
 from ..scenario.network import NetworkSection
 from ..scenario.own_code import Own
 from .instances import InstanceConfig, configs_of
@@ -99,15 +99,5 @@ def plan_of(
         awaited=awaited_instances(correct, quorum_sets),
         loses_messages=may_lose(network, faults),
         adversary=None if made is None else (made, tuple(each.hospital for each in said)),
-        settled_us=_settled_us(network, faults),
+        settled_us=max([network.gst_us or 0, *(fault.settled_us for fault in faults)]),
     )
-
-
-def _settled_us(network: NetworkSection, faults: Sequence[Fault]) -> int:
-    times = [network.gst_us or 0]
-    for fault in faults:
-        if isinstance(fault, Crash):
-            times.append(max(fault.at_us, fault.recover_us or 0))
-        elif isinstance(fault, Partition):
-            times.append(max(fault.start_us, fault.heal_us or 0))
-    return max(times)

@@ -64,7 +64,7 @@ def breaks_in_names(
         index = hospitals.index(DEFAULT)
         yield ("hospitals", index), f"'{DEFAULT}' is not a hospital's name; choose another"
     for index in repeated(validation.checks):
-        yield ("validation", "checks", index), f"'{validation.checks[index]}' stands here twice"
+        yield ("validation", "checks", index), f"'{validation.checks[index]}' is listed twice"
     if not costs.endswith(PROFILE_SUFFIX) and not re.match(NAME_PATTERN, costs):
         yield (
             ("costs",),

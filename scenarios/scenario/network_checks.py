@@ -3,11 +3,10 @@
 Each function returns what is broken: the YAML path of the culprit and one sentence.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from ..errors import shown
-from .checks import Break, Path, known_as
-from .faults import Delay, Fault, Firewall, Partition, Twin, twin_of
+from .checks import Break, Path, known_as, unknown_hospital
 from .network import (
     DELAYS_SUFFIXES,
     Constant,
@@ -67,7 +66,7 @@ def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Ite
     regions = region_preset(section.preset).regions
     for hospital, region in section.places.items():
         path: Path = ("network", "regions", "places", hospital)
-        yield from _unknown(path, hospital, known)
+        yield from unknown_hospital(path, hospital, known)
         if region not in regions:
             yield path, f"unknown region '{shown(region)}'; {known_as(region, regions)}"
 
@@ -82,7 +81,7 @@ def breaks_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator
         unknown = [
             broken
             for end, name in enumerate((edge.first, edge.second))
-            for broken in _unknown((*here, end), name, known)
+            for broken in unknown_hospital((*here, end), name, known)
         ]
         yield from unknown
         if isinstance(edge.own, LinkSection):
@@ -130,49 +129,3 @@ def _breaks_in_latency(path: Path, latency: Latency) -> Iterator[Break]:
                 yield (*path, "file"), f"expected a path that ends in {ends}, found '{shown(file)}'"
         case Constant() | Normal():
             pass
-
-
-def breaks_in_network_faults(
-    faults: Sequence[Fault], hospitals: Sequence[str], rounds: int
-) -> Iterator[Break]:
-    """Check that firewalls and delays name instances that exist and rounds of the run."""
-    twins = [twin_of(fault.hospital) for fault in faults if isinstance(fault, Twin)]
-    instances = frozenset(hospitals).union(twins)
-    for index, fault in enumerate(faults):
-        if isinstance(fault, Firewall):
-            yield from _breaks_in_firewall(("faults", index), fault, instances)
-        if isinstance(fault, Firewall | Delay | Partition) and fault.from_round is not None:
-            yield from _breaks_in_rounds(("faults", index), fault, rounds)
-
-
-def _breaks_in_firewall(
-    path: Path, firewall: Firewall, instances: Collection[str]
-) -> Iterator[Break]:
-    for key, names in (("senders", firewall.senders), ("receivers", firewall.receivers)):
-        for index, instance in enumerate(names):
-            here = (*path, key, index)
-            yield from _unknown(here, instance, instances)
-            if instance in names[:index]:
-                yield here, f"'{instance}' stands here twice"
-    if len({*firewall.senders, *firewall.receivers}) == 1:
-        yield (*path, "receivers"), "expected another instance than the only sender"
-
-
-def _breaks_in_rounds(
-    path: Path, fault: Firewall | Delay | Partition, rounds: int
-) -> Iterator[Break]:
-    first = fault.from_round or 1
-    until = rounds if fault.until_round is None else fault.until_round
-    wanted = f"expected a round of the run, at most {rounds}"
-    if first > rounds:
-        yield (*path, "from_round"), f"{wanted}, found {first}"
-    elif until > rounds:
-        yield (*path, "until_round"), f"{wanted}, found {until}"
-    elif until < first:
-        wanted = f"expected at least from_round, {first}"
-        yield (*path, "until_round"), f"{wanted}, found {until}"
-
-
-def _unknown(path: Path, name: str, known: Collection[str]) -> Iterator[Break]:
-    if name not in known:
-        yield path, f"unknown hospital '{shown(name)}'; {known_as(name, known)}"

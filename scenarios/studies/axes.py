@@ -146,7 +146,7 @@ def _breaks_in_values(path: YamlPath, points: Sequence[object]) -> Iterator[Brea
             advice = f"give it a label: 'NAME: {{LABEL: {{{path[-1]}: …}}}}'"
             yield (*path, index), f"{wanted}, found {kind_of(value)}; {advice}"
         elif any(value == other and type(value) is type(other) for other in points[:index]):
-            yield (*path, index), f"{kind_of(value)} stands here twice"
+            yield (*path, index), f"{kind_of(value)} is listed twice"
 
 
 def _breaks_in_variants(path: YamlPath, points: Mapping[str, object]) -> Iterator[Break]:

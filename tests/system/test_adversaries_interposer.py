@@ -38,7 +38,8 @@ from tclearn.scenarios.adversaries import (
     stopping_hospitals,
 )
 from tclearn.scenarios.adversaries.conduct import faulty_hospitals
-from tclearn.scenarios.adversaries.rewriting import exchange_of, turned
+from tclearn.scenarios.scenario.faults.base import BaseFault
+from tclearn.scenarios.scenario.faults.equivocation import exchange_of, turned
 from tclearn.scenarios.scenario.scenario import Scenario
 from tests.system.trials import faults, names
 
@@ -245,7 +246,7 @@ def broken(*said: dict[str, Any]) -> str:
         ),
         (
             {"kind": "mutate", "hospital": "hospital-1", "from_round": 3, "until_round": 2},
-            "expected a round from 3 to 5, found 2",
+            "expected at least from_round, 3, found 2",
         ),
         (
             {"kind": "mutate", "hospital": "hospital-1", "field": "balot"},
@@ -257,7 +258,7 @@ def broken(*said: dict[str, Any]) -> str:
         ),
         (
             {"kind": "slices", "hospital": "hospital-1", "validators": ["hospital-2"] * 2},
-            "'hospital-2' stands here twice",
+            "'hospital-2' is listed twice",
         ),
         (
             {"kind": "slices", "hospital": "hospital-1", "to": ["hospital-9"]},
@@ -269,7 +270,7 @@ def broken(*said: dict[str, Any]) -> str:
         ),
         (
             {"kind": "collude", "hospitals": ["hospital-1", "hospital-1"]},
-            "'hospital-1' stands in this fault twice",
+            "'hospital-1' is listed twice",
         ),
         (
             {"kind": "frame", "hospital": "hospital-1", "victim": "hospital-4"},
@@ -281,7 +282,7 @@ def broken(*said: dict[str, Any]) -> str:
         ),
         (
             {"kind": "frame", "hospital": "hospital-1", "victim": "hospital-2"},
-            "'frame' belongs to the training scheme 'fedavg'",
+            "'frame' requires the training scheme 'fedavg'",
         ),
         (
             {"kind": "crash", "hospital": "hospital-1", "at": "2 s", "recover": "1 s"},
@@ -302,3 +303,20 @@ def test_a_split_is_alone_with_the_network() -> None:
 def test_a_lie_stands_once_for_each_hospital() -> None:
     bias = {"kind": "bias", "hospital": "hospital-1", "verdict": "accept"}
     assert "'hospital-1' has a bias already" in broken(bias, bias)
+
+
+def test_a_new_fault_is_one_class() -> None:
+    class Withhold(BaseFault):
+        byzantine = True
+        stage = 0
+        hospital: str
+        from_round: int
+
+        def rewrite(self, statement, delivery):
+            return None if delivery.second_half else statement
+
+    faults = [Withhold(kind="withhold", hospital="a", from_round=2)]
+    liar = interposer_of(faults, "a", ["a", "b", "c"], seed=0)
+    sent = [liar.outgoing(peer, Vote(slot, bytes(32))) for slot in (1, 2) for peer in "bc"]
+    assert [each is not None for each in sent] == [True, True, True, False]
+    assert lying_hospitals(faults) == {"a"}

@@ -21,8 +21,7 @@ from tclearn.scenarios.adversaries.splitting import (
 from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.agreement.trial import Trial
 from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.faults import Partition, Twin
-from tclearn.scenarios.scenario.lies import Slices
+from tclearn.scenarios.scenario.faults import Partition, Slices, Twin
 from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.scenario.sections import Protocol
 from tclearn.scenarios.studies.bounds.quorums import Quorums

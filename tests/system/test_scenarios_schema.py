@@ -256,7 +256,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"hospitals": ["default"]}, "hospitals.0: 'default' is not a hospital's name; choose another"),
     (
         {"validation": {"checks": ["local", "local"]}},
-        "validation.checks.1: 'local' stands here twice",
+        "validation.checks.1: 'local' is listed twice",
     ),
     ({"costs": "Fast"}, "costs: expected a name or a path that ends in .yaml, found 'Fast'"),
     # data
@@ -474,7 +474,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         wall(["hospital-1", "hospital-1"], ["hospital-2"]),
-        "faults.0.senders.1: 'hospital-1' stands here twice",
+        "faults.0.senders.1: 'hospital-1' is listed twice",
     ),
     (
         wall(["hospital-1"], ["hospital-1"]),

@@ -101,7 +101,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         ASKED + "sweep: {hospitals: [4, 5, 4]}\n",
         (),
-        "x.yaml:4: sweep.hospitals.2: 4 stands here twice",
+        "x.yaml:4: sweep.hospitals.2: 4 is listed twice",
     ),
     (
         ASKED + "sweep: {faulty: [1, 2]}\n",

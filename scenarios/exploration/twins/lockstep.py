@@ -21,9 +21,8 @@ from tclearn.consensus.messages import Begin, Justified
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ...adversaries.mutation import mutated
 from ...agreement.properties import violation_of
-from ...scenario.lies import Mutate
+from ...scenario.faults import Delivery, Mutate
 from ..system import System, check_small, instance_names, opening, value_digests
 from .case import Case, Mutation
 from .configurations import PLAIN, Configuration, Pace, Roster, Round, RoundFaults
@@ -276,8 +275,8 @@ def _changed(
     said = sent[number]
     if mutation.variant % len(sent) != number:
         return said
-    lie = mutated(said.statement, _always(said.node), values, mutation.variant, "")
-    return replace(said, statement=lie)
+    delivery = Delivery(said.statement, "", False, tuple(values), seed=mutation.variant)
+    return replace(said, statement=_always(said.node).rewrite(said.statement, delivery))
 
 
 def _always(hospital: NodeId) -> Mutate:

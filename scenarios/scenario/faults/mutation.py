@@ -7,48 +7,26 @@ that is said again is mutated in the same way.
 
 from collections.abc import Iterator, Sequence
 from dataclasses import fields, replace
-from typing import Any
+from typing import Any, Final
 
-from tclearn.consensus.statements import COUNTER_MAX, Ballot, Statement, statement_body
+from tclearn.consensus.statements import COUNTER_MAX, KINDS, Ballot, Statement
 from tclearn.crypto.digest import Digest, digest
 
-from ..scenario.lies import ANY_FIELD, Mutate
-from ..scenario.streams import stream_seed
-from ..scenario.units import PPM
+ANY_FIELD: Final = "any"
+"""Stands for each field of a message that `mutate` can change."""
 
-_UNTOUCHED = frozenset({"reason", "scores"})
+_UNTOUCHED: Final = frozenset({"reason", "scores"})
+MUTABLE_FIELDS: Final = {ANY_FIELD, *(f.name for kind in KINDS for f in fields(kind))} - _UNTOUCHED
+"""The fields that a mutation may change."""
 
 
-def mutated(
-    statement: Statement, mutation: Mutate, values: Sequence[Digest], seed: int, receiver: str
-) -> Statement:
-    """Return the statement that ``receiver`` gets: mostly the same one.
-
-    Args:
-        statement: What the protocol says.
-        mutation: Which field changes, and how often.
-        values: The values of the slot, of which one replaces another.
-        seed: Of the run.
-        receiver: Who is to get it.
-    """
-    if not _in_rounds(mutation, statement.slot):
-        return statement
-    said = digest("tclearn/mutation/v1", [statement.slot, statement_body(statement)]).hex()
-    chance = stream_seed(seed, "mutate", mutation.hospital, receiver, mutation.field, said)
-    chance, drawn = divmod(chance, PPM)
-    if drawn >= mutation.probability_ppm:
-        return statement
-    choices = list(_choices(statement, mutation.field, values))
+def mutated(statement: Statement, field: str, values: Sequence[Digest], choice: int) -> Statement:
+    """Apply one of the small changes of a field; `values` are those of the slot."""
+    choices = list(_choices(statement, field, values))
     if not choices:
         return statement
-    name, value = choices[chance % len(choices)]
-    changes: dict[str, Any] = {name: value}
-    return replace(statement, **changes)
-
-
-def _in_rounds(mutation: Mutate, slot: int) -> bool:
-    until = mutation.until_round
-    return mutation.from_round <= slot and (until is None or slot <= until)
+    name, value = choices[choice % len(choices)]
+    return replace(statement, **{name: value})
 
 
 def _choices(

@@ -1,50 +1,28 @@
-"""The faults of a scenario file: what goes wrong, with whom and when, as data.
-
-A twin is a second, unmodified node under the same key; the simulator tells the two apart by the
-instance names ``hospital-5`` and ``hospital-5/twin``.
-"""
+"""Attacks on training data and updates. Poisoning alone does not make a hospital Byzantine."""
+# ruff: noqa: D102 (overrides are described in BaseFault)
 
 from collections.abc import Mapping
-from typing import Annotated, Final, Literal, TypeAlias
+from typing import Annotated, ClassVar, Literal, TypeAlias
 
-from pydantic import AfterValidator, BeforeValidator, Field
+from pydantic import AfterValidator, Field
 
 from tclearn.crypto.keys.identity import NodeId
 
-from .fields import (
-    DurationUs,
+from ..fields import (
     Factor,
     FractionPpm,
-    HealUs,
     Line,
-    Listed,
-    PositiveDurationUs,
     Round,
-    Section,
     given,
 )
-from .lies import Bias, Collude, Equivocate, Frame, Miscount, Mutate, OwnLie, Slices, Split
-from .own_names import checked_reference, is_own
-
-GROUPS_MAX: Final = 1000
-"""The most groups of a partition."""
-
-GROUP_MAX: Final = 2000
-"""The most instances in one group: every hospital and its twin."""
+from ..own_names import checked_reference
+from .base import BaseFault, Condition
 
 
-def twin_of(hospital: str) -> str:
-    """Name the second instance of a twinned hospital."""
-    return f"{hospital}/twin"
-
-
-def hospital_of(instance: str) -> str:
-    """Name the hospital that an instance belongs to."""
-    return instance.partition("/")[0]
-
-
-class Poison(Section):
+class Poison(BaseFault):
     """What every poisoning has; the attack itself is one of the classes below."""
+
+    requires: ClassVar[tuple[tuple[str, Condition], ...]] = (("forges", "proofs"),)
 
     kind: Literal["poison"]
     """A hospital proposes models that were tampered with."""
@@ -67,6 +45,13 @@ class Poison(Section):
 
     accepts: bool = False
     """Whether it also accepts every candidate, whatever its data say."""
+
+    @property
+    def lies(self) -> bool:
+        return self.forges or self.accepts or self.claims > 1
+
+    def conflict(self, other: BaseFault, index: int) -> str | None:
+        return f"is poisoned by faults.{index} in the same rounds" if self.overlaps(other) else None
 
 
 class LabelFlip(Poison):
@@ -165,12 +150,16 @@ class NotANumber(Poison):
 class Mimic(Poison):
     """Sends what another sends."""
 
+    requires = (*Poison.requires, ("attack", "fedavg"))
+
     attack: Literal["mimic"]
     """The hospital trains nothing, and hands in what the first honest one does."""
 
 
 class ALittle(Poison):
     """Colluders move the mean where the others disagree anyway."""
+
+    requires = (*Poison.requires, ("attack", "fedavg"))
 
     attack: Literal["a-little"]
     """The hospitals with this attack hand in the honest mean, shifted in every weight."""
@@ -182,6 +171,8 @@ class ALittle(Poison):
 class InnerProduct(Poison):
     """Colluders send the honest mean turned around."""
 
+    requires = (*Poison.requires, ("attack", "fedavg"))
+
     attack: Literal["inner-product"]
     """The hospitals with this attack hand in the honest mean times minus `factor`."""
 
@@ -191,6 +182,8 @@ class InnerProduct(Poison):
 
 class MinMax(Poison):
     """Colluders go as far as honest updates are apart."""
+
+    requires = (*Poison.requires, ("attack", "fedavg"))
 
     attack: Literal["min-max"]
     """The hospitals with this attack hand in an update that is as far from the honest mean as it
@@ -216,118 +209,6 @@ class OwnAttack(Poison):
     """The path of the Python file, with a function `poison` or `collude`."""
 
 
-class Twin(Section):
-    """A second, unmodified node under the same key."""
-
-    kind: Literal["twin"]
-    """A second node runs under the hospital's key; a partition gives the two their sides."""
-
-    hospital: NodeId
-    """The hospital that is twinned; the second instance is named `<hospital>/twin`."""
-
-
-class Partition(Section):
-    """The network falls apart into groups for a while."""
-
-    kind: Literal["partition"]
-    """Messages between the groups wait until the partition heals, or are lost."""
-
-    groups: Annotated[
-        tuple[
-            Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)],
-            ...,
-        ],
-        Listed,
-        Field(min_length=2, max_length=GROUPS_MAX),
-    ]
-    """Disjoint groups of instances; an instance in none of them still reaches all."""
-
-    start_us: DurationUs = Field(default=given("0 s"), alias="start")
-    """When the network falls apart."""
-
-    heal_us: HealUs = Field(default=given("never"), alias="heal")
-    """When it is whole again, or `never`; required, unless it falls apart in rounds."""
-
-    from_round: Round | None = None
-    """In the place of times: the first round whose messages between the groups are stopped."""
-
-    until_round: Round | None = None
-    """The last such round; without it they are stopped to the end of the run."""
-
-    drop: bool = False
-    """Whether messages between the groups are lost instead."""
-
-
-class Firewall(Section):
-    """Some instances cannot send to others in some rounds."""
-
-    kind: Literal["firewall"]
-    """What the senders send the receivers in some rounds does not arrive."""
-
-    senders: Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
-    """The instances whose messages are stopped."""
-
-    receivers: Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
-    """The instances that they are stopped from."""
-
-    from_round: Round = 1
-    """The first round whose messages are stopped."""
-
-    until_round: Round | None = None
-    """The last round whose messages are stopped; without it they are to the end of the run."""
-
-    drop: bool = True
-    """Whether they are lost, or arrive after the first message of a later round."""
-
-
-class Delay(Section):
-    """All that a hospital sends takes longer in some rounds."""
-
-    kind: Literal["delay"]
-    """Everything that the hospital sends is delayed."""
-
-    hospital: NodeId
-    """The hospital whose messages are delayed, and those of its twin."""
-
-    extra_us: PositiveDurationUs = Field(alias="extra")
-    """How much longer each message takes."""
-
-    from_round: Round = 1
-    """The first round whose messages are delayed."""
-
-    until_round: Round | None = None
-    """The last round whose messages are delayed; without it they are to the end of the run."""
-
-
-class Crash(Section):
-    """A hospital stops, for a while or for good."""
-
-    kind: Literal["crash"]
-    """The hospital stops: it neither sends nor receives, and forgets all that it did not sign."""
-
-    hospital: NodeId
-    """The hospital that stops."""
-
-    at_us: DurationUs = Field(alias="at")
-    """When it stops."""
-
-    recover_us: HealUs = Field(default=given("never"), alias="recover")
-    """When it runs again, with its ledger and what it had signed, or `never`."""
-
-
-class Silence(Section):
-    """A hospital receives and sends nothing."""
-
-    kind: Literal["silence"]
-    """The hospital receives but sends nothing."""
-
-    hospital: NodeId
-    """The hospital that is silent."""
-
-    from_round: Round = 1
-    """The first round in which it sends nothing."""
-
-
 Attack: TypeAlias = Annotated[
     LabelFlip
     | MissedClass
@@ -344,34 +225,4 @@ Attack: TypeAlias = Annotated[
     | Within
     | OwnAttack,
     Field(discriminator="attack"),
-]
-
-
-def _with_own(said: object) -> object:
-    """Where the name of an attack or of a fault stands, the path of a file may."""
-    for key in ("attack", "kind"):
-        if isinstance(said, Mapping) and is_own(str(said.get(key, ""))):
-            return {**said, key: "own", "file": said[key]}
-    return said
-
-
-Fault: TypeAlias = Annotated[
-    Attack
-    | Twin
-    | Partition
-    | Firewall
-    | Delay
-    | Crash
-    | Silence
-    | Equivocate
-    | Slices
-    | Bias
-    | Collude
-    | Frame
-    | Miscount
-    | Mutate
-    | OwnLie
-    | Split,
-    Field(discriminator="kind"),
-    BeforeValidator(_with_own),
 ]

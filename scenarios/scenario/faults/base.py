@@ -1,0 +1,185 @@
+"""What every fault knows about itself: whom it affects, when, how, and what it requires."""
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import ClassVar, Final, Literal, NamedTuple, TypeAlias
+
+from tclearn.consensus.statements import (
+    Statement,
+)
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+
+from ..checks import Break, repeated, unknown_hospital
+from ..fields import (
+    Section,
+)
+
+
+def twin_of(hospital: str) -> str:
+    """Name the second instance of a twinned hospital."""
+    return f"{hospital}/twin"
+
+
+def hospital_of(instance: str) -> str:
+    """Name the hospital that an instance belongs to."""
+    return instance.partition("/")[0]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FaultContext:
+    """The parts of a scenario that its faults are checked against."""
+
+    faults: Sequence["BaseFault"]
+    hospitals: frozenset[str]
+    instances: frozenset[str]
+    """The hospitals and their twins."""
+    rounds: int
+    protocol: str
+    scheme: str
+    """The training scheme."""
+    proofs: bool
+    """Whether updates carry norm proofs."""
+    secure_aggregation: bool
+    """Whether updates are masked or encrypted."""
+
+
+Condition: TypeAlias = Literal["fedavg", "proofs", "secure aggregation", "plaintext updates"]
+
+CONDITIONS: Final[Mapping[Condition, tuple[Callable[[FaultContext], bool], str]]] = {
+    "fedavg": (lambda run: run.scheme == "fedavg", "the training scheme 'fedavg'"),
+    "proofs": (lambda run: run.proofs, "a section 'proof'"),
+    "secure aggregation": (
+        lambda run: run.secure_aggregation,
+        "secure aggregation: protection.aggregation",
+    ),
+    "plaintext updates": (
+        lambda run: not run.secure_aggregation,
+        "single updates, which secure aggregation hides",
+    ),
+}
+"""What a fault may require of its scenario: the test, and its description in an error message."""
+
+
+class Delivery(NamedTuple):
+    """A statement of a faulty hospital on its way to one receiver."""
+
+    original: Statement
+    """The statement as the node made it."""
+    receiver: str
+    second_half: bool
+    """Whether the receiver is in the second half of the sender's peers, sorted by name."""
+    values: tuple[Digest, ...]
+    """The slot's known values: for an accepted, a rejected and a missing candidate."""
+    seed: int
+    """The seed of the run."""
+
+
+class BaseFault(Section):
+    """The base of all faults.
+
+    Subclasses declare their keys. The keys `hospital`, `from_round` and `until_round` mean the same
+    in every fault that has them, and are interpreted and checked here.
+    """
+
+    byzantine: ClassVar[bool] = False
+    """Whether the fault always makes its hospitals deviate from the protocol."""
+    once: ClassVar[bool] = False
+    """Whether a hospital can have only one fault of this kind."""
+    requires: ClassVar[tuple[tuple[str, Condition], ...]] = ()
+    """Conditions on the scenario, each with the key that needs it if it is set."""
+    stage: ClassVar[int | None] = None
+    """The position of `rewrite` among a hospital's faults; None if no statement is changed."""
+
+    kind: str
+
+    @property
+    def subjects(self) -> tuple[NodeId, ...]:
+        """The hospitals that have the fault."""
+        hospital = vars(self).get("hospital")
+        return () if hospital is None else (hospital,)
+
+    @property
+    def lies(self) -> bool:
+        """Whether its hospitals deviate from the protocol, and so do not count as honest."""
+        return self.byzantine
+
+    @property
+    def stops(self) -> bool:
+        """Whether its hospitals stop sending for good."""
+        return False
+
+    @property
+    def loses_messages(self) -> bool:
+        """Whether messages between running hospitals can be lost."""
+        return False
+
+    @property
+    def settled_us(self) -> int:
+        """The simulated time of the last change that the fault schedules."""
+        return 0
+
+    def active(self, slot: int) -> bool:
+        """Whether a round is between `from_round` and `until_round`."""
+        first, last = self._rounds()
+        return first <= slot and (last is None or slot <= last)
+
+    def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
+        """Return what is sent instead of a statement in an active round; None drops it."""
+        return statement
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        """Yield the errors specific to this kind of fault, with paths relative to it."""
+        yield from ()
+
+    def errors(self, run: FaultContext, earlier: Sequence["BaseFault"]) -> Iterator[Break]:
+        """Yield every way in which the fault does not fit its scenario or the faults before it."""
+        if (hospital := vars(self).get("hospital")) is not None:
+            yield from unknown_hospital(("hospital",), hospital, run.hospitals)
+        yield from self._round_errors(run.rounds)
+        yield from self.check(run)
+        for index, other in enumerate(earlier):
+            same = other.kind == self.kind and other.subjects == self.subjects
+            if same and (reason := self.conflict(other, index)):
+                yield ("hospital",), f"'{hospital}' {reason}"
+        for key, condition in self.requires:
+            holds, description = CONDITIONS[condition]
+            if (value := getattr(self, key)) and not holds(run):
+                yield (key,), f"'{key if value is True else value}' requires {description}"
+
+    def conflict(self, other: "BaseFault", index: int) -> str | None:
+        """Say why the hospital cannot also have an earlier fault of the same kind, if it cannot."""
+        return f"has a {self.kind} already" if self.once else None
+
+    def overlaps(self, other: "BaseFault") -> bool:
+        """Whether two faults are active in a common round."""
+        start = max(self._rounds()[0], other._rounds()[0])
+        return self.active(start) and other.active(start)
+
+    def _rounds(self) -> tuple[int, int | None]:
+        return vars(self).get("from_round") or 1, vars(self).get("until_round")
+
+    def _round_errors(self, rounds: int) -> Iterator[Break]:
+        first, last = self._rounds()
+        wanted = f"expected a round of the run, at most {rounds}"
+        if first > rounds:
+            yield ("from_round",), f"{wanted}, found {first}"
+        elif last is not None and last > rounds:
+            yield ("until_round",), f"{wanted}, found {last}"
+        elif last is not None and last < first:
+            yield ("until_round",), f"expected at least from_round, {first}, found {last}"
+
+
+def breaks_in_faults(run: FaultContext) -> Iterator[Break]:
+    """Check all faults of a scenario."""
+    for index, fault in enumerate(run.faults):
+        for path, message in fault.errors(run, run.faults[:index]):
+            yield ("faults", index, *path), message
+
+
+def distinct_names(key: str, names: Sequence[str], known: Collection[str]) -> Iterator[Break]:
+    """Check that a list names known hospitals, each once."""
+    for index, name in enumerate(names):
+        yield from unknown_hospital((key, index), name, known)
+    for index in repeated(names):
+        yield (key, index), f"'{names[index]}' is listed twice"

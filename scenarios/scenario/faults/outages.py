@@ -1,0 +1,188 @@
+"""Benign faults: crashes, unresponsive hospitals, and faults of the network."""
+# ruff: noqa: D102 (overrides are described in BaseFault)
+
+from collections.abc import Iterator
+from typing import Annotated, Final, Literal
+
+from pydantic import Field
+
+from tclearn.crypto.keys.identity import NodeId
+
+from ..checks import Break, unknown_hospital
+from ..fields import (
+    DurationUs,
+    HealUs,
+    Listed,
+    PositiveDurationUs,
+    Round,
+    given,
+)
+from .base import BaseFault, FaultContext, distinct_names
+
+GROUPS_MAX: Final = 1000
+"""The most groups of a partition."""
+
+
+GROUP_MAX: Final = 2000
+"""The most instances in one group: every hospital and its twin."""
+
+
+class Partition(BaseFault):
+    """The network falls apart into groups for a while."""
+
+    kind: Literal["partition"]
+    """Messages between the groups wait until the partition heals, or are lost."""
+
+    groups: Annotated[
+        tuple[
+            Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)],
+            ...,
+        ],
+        Listed,
+        Field(min_length=2, max_length=GROUPS_MAX),
+    ]
+    """Disjoint groups of instances; an instance in none of them still reaches all."""
+
+    start_us: DurationUs = Field(default=given("0 s"), alias="start")
+    """When the network falls apart."""
+
+    heal_us: HealUs = Field(default=given("never"), alias="heal")
+    """When it is whole again, or `never`; required, unless it falls apart in rounds."""
+
+    from_round: Round | None = None
+    """In the place of times: the first round whose messages between the groups are stopped."""
+
+    until_round: Round | None = None
+    """The last such round; without it they are stopped to the end of the run."""
+
+    drop: bool = False
+    """Whether messages between the groups are lost instead."""
+
+    @property
+    def loses_messages(self) -> bool:
+        return self.drop
+
+    @property
+    def settled_us(self) -> int:
+        return max(self.start_us, self.heal_us or 0)
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        timed = self.heal_us is not None or self.start_us > 0
+        if self.from_round is None:
+            if self.until_round is not None:
+                yield ("from_round",), "missing; say in which round the network falls apart"
+            elif "heal_us" not in self.model_fields_set:
+                yield ("heal",), "missing; say when the network is whole again, or never"
+        elif timed:
+            key = "start" if self.heal_us is None else "heal"
+            yield (key,), "a partition lasts for a time or for rounds, not both; remove one"
+        if self.heal_us is not None and self.heal_us <= self.start_us:
+            yield ("heal",), "expected a time after 'start', or never"
+        seen: set[str] = set()
+        for number, group in enumerate(self.groups):
+            for index, instance in enumerate(group):
+                here = ("groups", number, index)
+                yield from unknown_hospital(here, instance, run.instances)
+                if instance in seen:
+                    yield here, f"'{instance}' stands in this partition twice"
+                seen.add(instance)
+
+
+class Firewall(BaseFault):
+    """Some instances cannot send to others in some rounds."""
+
+    kind: Literal["firewall"]
+    """What the senders send the receivers in some rounds does not arrive."""
+
+    senders: Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
+    """The instances whose messages are stopped."""
+
+    receivers: Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
+    """The instances that they are stopped from."""
+
+    from_round: Round = 1
+    """The first round whose messages are stopped."""
+
+    until_round: Round | None = None
+    """The last round whose messages are stopped; without it they are to the end of the run."""
+
+    drop: bool = True
+    """Whether they are lost, or arrive after the first message of a later round."""
+
+    @property
+    def loses_messages(self) -> bool:
+        return self.drop
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        yield from distinct_names("senders", self.senders, run.instances)
+        yield from distinct_names("receivers", self.receivers, run.instances)
+        if len({*self.senders, *self.receivers}) == 1:
+            yield ("receivers",), "expected another instance than the only sender"
+
+
+class Delay(BaseFault):
+    """All that a hospital sends takes longer in some rounds."""
+
+    kind: Literal["delay"]
+    """Everything that the hospital sends is delayed."""
+
+    hospital: NodeId
+    """The hospital whose messages are delayed, and those of its twin."""
+
+    extra_us: PositiveDurationUs = Field(alias="extra")
+    """How much longer each message takes."""
+
+    from_round: Round = 1
+    """The first round whose messages are delayed."""
+
+    until_round: Round | None = None
+    """The last round whose messages are delayed; without it they are to the end of the run."""
+
+
+class Crash(BaseFault):
+    """A hospital stops, for a while or for good."""
+
+    once = True
+
+    kind: Literal["crash"]
+    """The hospital stops: it neither sends nor receives, and forgets all that it did not sign."""
+
+    hospital: NodeId
+    """The hospital that stops."""
+
+    at_us: DurationUs = Field(alias="at")
+    """When it stops."""
+
+    recover_us: HealUs = Field(default=given("never"), alias="recover")
+    """When it runs again, with its ledger and what it had signed, or `never`."""
+
+    @property
+    def stops(self) -> bool:
+        return self.recover_us is None
+
+    @property
+    def settled_us(self) -> int:
+        return max(self.at_us, self.recover_us or 0)
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        if self.recover_us is not None and self.recover_us <= self.at_us:
+            yield ("recover",), "expected a time after 'at', or never"
+
+
+class Silence(BaseFault):
+    """A hospital receives and sends nothing."""
+
+    once = True
+
+    kind: Literal["silence"]
+    """The hospital receives but sends nothing."""
+
+    hospital: NodeId
+    """The hospital that is silent."""
+
+    from_round: Round = 1
+    """The first round in which it sends nothing."""
+
+    @property
+    def stops(self) -> bool:
+        return True
