@@ -76,7 +76,9 @@ class Jurisdiction:
         """Whether a chain may convict a hospital; that only an anchor is missing is kept."""
         if self.anchored is not None:
             return chain_id == self.anchored
-        if self.begun.get(node, chain_id) == chain_id:
+        # A hospital without a replica may belong to any chain of the run.
+        possible = {self.begun[node]} if node in self.begun else set(self.begun.values())
+        if possible <= {chain_id}:
             return True
         self.withheld.add(node)
         return False

@@ -54,17 +54,30 @@ def reference_of(run: Path) -> Reference:
     return Reference(on_it[0] if len(on_it) == 1 else _longest(on_it), others)
 
 
+def undisputed_replica(run: Path) -> Path:
+    """The reference replica, for a command that acts on it and does not only show it.
+
+    Raises:
+        StoreError: When ``run`` is not a run directory, or holds several chains.
+    """
+    reference = reference_of(run)
+    if reference.others:
+        raise StoreError(
+            f"{run}: {reference.directory.name} and {reference.others[0]} have different genesis "
+            "blocks; find the false replicas with tclearn audit --anchor, and move them away"
+        )
+    return reference.directory
+
+
 def _longest(directories: list[Path]) -> Path:
-    """The longest replica that a quorum has signed; the first where there is none."""
+    """The longest replica that is certified up to its end; else the longest certified prefix."""
     counts = {each: _record_count(each) for each in directories}
-    found, height = directories[0], -1
+    heights = {}
     for each in sorted(directories, key=lambda each: -counts[each]):
-        if counts[each] <= height + 1:
-            break  # it cannot go farther
-        reached = _signed_height(each)
-        if reached > height:
-            found, height = each, reached
-    return found
+        heights[each] = _signed_height(each)
+        if heights[each] + 1 == counts[each]:
+            return each
+    return max(directories, key=lambda each: heights[each])
 
 
 def _genesis(directory: Path) -> Iterator[tuple[Digest, Genesis]]:
@@ -77,11 +90,13 @@ def _genesis(directory: Path) -> Iterator[tuple[Digest, Genesis]]:
 
 
 def _record_count(directory: Path) -> int:
-    """Records that can be read, whatever they say."""
+    """Records of a replica, whatever they say; unreadable bytes at its end count as one."""
     count = 0
-    with suppress(StoreError, Violation):
+    try:
         for record in read_records(directory):
             count += isinstance(record, StoredRecord)
+    except (StoreError, Violation):
+        count += 1
     return count
 
 

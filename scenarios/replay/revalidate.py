@@ -33,7 +33,7 @@ from tclearn.ledger.standing import REFUSED
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 
-from ..coalition.hospital.judgement import COMBINED_REASON, END_REASON, SUM_REASON
+from ..coalition.hospital.judgement import COMBINED_REASON, END_REASON, PENDING_REASON, SUM_REASON
 from ..runs.inputs import Inputs
 from ..runs.walk import Broken, Step, walk
 from .report import Progress, Tally
@@ -197,6 +197,10 @@ class _Replica:
                     return None if is_sum is None else Assessment(accept=False, reason=SUM_REASON)
                 return _assessment(self._cache.validation(seal.node, body, bar))
             case EndCandidate():
+                if seal.candidate != candidate_digest(body):
+                    return None  # a finding of level L2
+                if seal.reason == PENDING_REASON:
+                    return None  # the ledger does not show which evidence a hospital held
                 end = EndCandidate(step.after.height, before.accepted_count, before.model.tensors)
                 return Assessment(body == end, "ok" if body == end else END_REASON)
             case CollectionCandidate():

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import Digest
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import undisputed_replica
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, RecordType, decode_block
 from tclearn.ledger.format.notice import Action, EvidenceNotice, MembershipNotice
@@ -47,9 +47,9 @@ class Replica:
 
 
 def read_replica(run: Path) -> Replica | None:
-    """Read the replica that others are held against; None where none has a block."""
+    """Read the reference replica; None if it has no block, or the run holds several chains."""
     try:
-        directory = reference_of(run).directory
+        directory = undisputed_replica(run)
     except StoreError:
         return None
     blocks = tuple(_blocks(directory))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import undisputed_replica
 from tclearn.ledger.audit.subject import BLOBS_FOLDER
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
@@ -54,7 +54,7 @@ def recorded_model(run: Path, height: int | None = None) -> Recorded:
         ReportError: The ledger does not reach the height, or is broken.
         StoreError: There is no ledger.
     """
-    replica = reference_of(run).directory
+    replica = undisputed_replica(run)
     found: ChainState | None = None
     accepted = 0
     for step in walk(replica):

@@ -2,12 +2,15 @@
 
 from pathlib import Path
 
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import undisputed_replica
+from tclearn.ledger.audit.subject import replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.reading import read_genesis_file
 from tclearn.ledger.format.genesis import Genesis
-from tclearn.ledger.storage.segments import segment_path
+from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segment_path
 
+from ..adversaries import expanded
+from ..runtime.directory import replica_name
 from ..runtime.findings import Ending
 from .inputs import IncomparableError, Inputs, rebuild
 from .summary import read_summary
@@ -23,7 +26,7 @@ def inputs_to_go_on(run: Path, data: Path | None) -> Inputs:
     """
     if read_summary(run).status == Ending.FINISHED:
         raise StoreError(f"{run} has come to its end; nothing is left to be done")
-    genesis = read_genesis_file(segment_path(reference_of(run).directory, 0)).core.body
+    genesis = read_genesis_file(segment_path(undisputed_replica(run), 0)).core.body
     if not isinstance(genesis, Genesis):
         raise StoreError(f"{run} holds no genesis")
     try:
@@ -37,4 +40,15 @@ def inputs_to_go_on(run: Path, data: Path | None) -> Inputs:
             f"{run} cannot go on: its scenario has no barriers; set ledger.barrier_every to a "
             "number of blocks for runs that may be stopped"
         )
+    _check_replicas(run, {replica_name(each) for each in expanded(found.scenario).instances})
     return found
+
+
+def _check_replicas(run: Path, names: set[str]) -> None:
+    """Resuming cuts every replica back to the barrier: refuse if that would reach other files."""
+    for replica in replica_directories(run):
+        if replica.name not in names:
+            raise StoreError(f"{run} cannot go on: it did not write {replica}; move that away")
+        for path in (replica, replica / CHECKPOINTS_FOLDER, *contents(replica).own):
+            if path.is_symlink():
+                raise StoreError(f"{run} cannot go on: {path} is a link; replace it by a copy")

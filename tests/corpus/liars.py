@@ -85,11 +85,13 @@ class Case:
         return self.chance.sample(names, self.chance.randint(1, 4))
 
     def begins_anew(self, name: str) -> bool:
-        """Whether a folder begins with another genesis than the coalition's."""
-        with suppress(StoreError, OSError):
-            genesis = read_genesis_file(segment_path(self.run / "ledger" / name, 0))
-            return core_hash(genesis.core) != self.world.anchor.chain_id
-        return False
+        """Whether a folder begins with a false genesis; if it has none, whether any folder does."""
+        false = {}
+        for folder in (self.run / "ledger").iterdir():
+            with suppress(StoreError, OSError):
+                genesis = read_genesis_file(segment_path(folder, 0))
+                false[folder.name] = core_hash(genesis.core) != self.world.anchor.chain_id
+        return false.get(name, any(false.values()))
 
     def put(self, name: str, blocks: Sequence[Block]) -> None:
         shutil.rmtree(self.run / "ledger" / name, ignore_errors=True)

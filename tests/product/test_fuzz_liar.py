@@ -107,10 +107,10 @@ def a_record_against_another(case: Rewritten) -> None:
 def another_coalition(case: Rewritten) -> None:
     """In its own folder and in those of members that it has made up."""
     forge = Forge(count=7)
-    names = [*case.honest, *forge.nodes][: len(forge.nodes)]
+    names = sorted([*case.honest, *forge.nodes][: len(forge.nodes)])
     forge.keys = dict(zip(names, forge.keys.values(), strict=True))
     forge.witness_keys = dict(zip(names, forge.witness_keys.values(), strict=True))
-    forge.nodes = tuple(sorted(names))
+    forge.nodes = tuple(names)
     forge.quorum_sets = dict.fromkeys(forge.nodes, forge.quorum_set(forge.nodes))
     blocks = forge.blocks()
     for name in (case.liar, *(f"a{number}" for number in range(9))):
@@ -181,6 +181,10 @@ def test_what_one_hospital_writes_convicts_no_other(
     scenario = load_run(tmp_path / "run").scenario
     lying = lying_hospitals(expanded(scenario).faults)
     honest = sorted((each for each in scenario.hospitals if each not in lying), key=natural)
+    revalidated = one_object(
+        tclearn("audit", "run", "--level", "L4", "--json", cwd=tmp_path).stdout
+    )
+    assert {each["node"] for each in revalidated["culprits"]} <= {*lying}
     for number, way in enumerate(WAYS):
         run = tmp_path / f"{number}"
         shutil.copytree(tmp_path / "run", run)
@@ -190,4 +194,6 @@ def test_what_one_hospital_writes_convicts_no_other(
         assert audited.returncode in (1, 3), f"{way.__name__}: {audited.stderr}"
         named = {each["node"] for each in one_object(audited.stdout)["culprits"]}
         assert not named & {*others}, way.__name__
+        if way is another_coalition:  # its chain is well-formed
+            assert "GENESIS_DIFFERS" in audited.stdout
         shutil.rmtree(run)

@@ -341,6 +341,23 @@ def test_a_verdict_on_the_end_is_judged_again(run: Path, operator: Operator) -> 
     assert report.findings[0].expected == "hospital-2: accept, ok"
 
 
+def test_an_honest_verdict_on_another_end_convicts_nobody(run: Path, operator: Operator) -> None:
+    """A leader shows one hospital a false end, and puts its refusal next to the true one."""
+    blocks = blocks_of(run, H1)
+    refusal = {"candidate": sha256(b"a false end"), "accept": False, "reason": "end"}
+    blocks[END] = operator.reword(blocks[END], H2, lambda seal: replace(seal, **refusal))
+    write(run, H1, blocks)
+    assert_sound(audit_by_replay(run, "L4"))
+    assert "BAD_VERDICT" in {each.code for each in audit_run(run).findings}
+
+
+def test_refusing_the_end_until_evidence_is_recorded_is_no_fault(tmp_path: Path) -> None:
+    run = recorded(load(ROOT / "tests/releases/inputs/norm-proof.yaml"), tmp_path / "run")
+    verdicts = [each for block in blocks_of(run, H1) for each in block.seal.verdicts]
+    assert (H1, "evidence") in {(each.node, each.reason) for each in verdicts}
+    assert_sound(audit_by_replay(run, "L4"))
+
+
 def test_a_verdict_on_no_candidate_is_a_rejection_at_the_deadline(
     twins: Path, tmp_path: Path
 ) -> None:
