@@ -4,9 +4,14 @@ The rows are sorted by author, finite, and not changed. Nothing here is random. 
 them may be anything. Sources stand at each rule; `registry` says how many rows each needs.
 """
 
+from typing import Final
+
 import torch
 
 from .sorting import sorted_columns
+
+_SPREAD_MAX: Final = 1e3
+"""Ratio of the largest row to the median one beyond which float32 loses the other distances."""
 
 
 def mean(updates: torch.Tensor) -> torch.Tensor:
@@ -70,9 +75,15 @@ def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
     It is a mean of the rows with weights, and all that is iterated are the weights. Smoothing is
     relative to the median distance: with a fixed one the rule becomes the mean as updates shrink.
     """
-    centred = (updates - updates.mean(0)).to(torch.float64)
+    if _has_outlier(updates):  # the mean is too far from the result to start there
+        centred = updates.to(torch.float64) - median(updates)
+        lengths = centred.norm(dim=1)
+        weights = 1 / lengths.clamp(min=float(lengths.median()) + 1e-30)
+        weights /= weights.sum()
+    else:
+        centred = (updates - updates.mean(0)).to(torch.float64)
+        weights = torch.full((len(updates),), 1 / len(updates), dtype=torch.float64)
     products = centred @ centred.T
-    weights = torch.full((len(updates),), 1 / len(updates), dtype=torch.float64)
     for _ in range(steps):
         inner = products @ weights
         squares = products.diagonal() - 2 * inner + weights @ inner
@@ -104,6 +115,7 @@ def trust_root(updates: torch.Tensor, root: torch.Tensor) -> torch.Tensor:
     """
     length, lengths = root.norm(), updates.norm(dim=1).clamp(min=1e-30)
     trust = ((updates @ root) / (lengths * length.clamp(min=1e-30))).clamp(min=0)
+    trust = trust.nan_to_num(0.0)  # the length of a finite row may overflow
     if not float(trust.sum()):
         return torch.zeros_like(root)
     weighted: torch.Tensor = (trust / lengths * length / trust.sum()) @ updates
@@ -126,12 +138,21 @@ def nearest_neighbour_mixing(updates: torch.Tensor, f: int) -> torch.Tensor:
 
 
 def squared_distances(updates: torch.Tensor) -> torch.Tensor:
-    """Return float32[n, n] from one product of centred rows."""
-    centred = updates - updates.mean(0)
+    """Return float[n, n] from one product of centred rows."""
+    if _has_outlier(updates):
+        centred = updates.to(torch.float64) - median(updates)
+    else:
+        centred = updates - updates.mean(0)
     products = centred @ centred.T
     squares = products.diagonal()
     distances = (squares[:, None] + squares[None, :] - 2 * products).clamp(min=0)
     return distances.fill_diagonal_(0)
+
+
+def _has_outlier(updates: torch.Tensor) -> bool:
+    """Whether a row is so large that centring on the mean would round away the others."""
+    sizes = torch.maximum(updates.amax(1), -updates.amin(1))
+    return float(sizes.max()) > _SPREAD_MAX * float(sizes.median())
 
 
 def _krum_scores(distances: torch.Tensor, f: int, neighbours: int | None) -> torch.Tensor:

@@ -119,3 +119,16 @@ def test_the_geometric_median_is_a_point_of_least_summed_distance() -> None:
 def test_a_chain_that_cannot_be_is_a_sentence(chain: list[str], members: int, problem: str) -> None:
     with pytest.raises(SpecError, match=problem):
         check_chain(chain, members, 3)
+
+
+@pytest.mark.parametrize("factor", [1e2, 1e3, 1e6, 1e14, 1e20, 1e38])
+@pytest.mark.parametrize("row", [0, 6])
+def test_robust_rules_tolerate_a_finite_update_of_any_size(factor, row):
+    updates = torch.randn(7, 500, generator=torch.Generator().manual_seed(0)) * 0.01 + 0.05
+    honest = updates.mean(0)
+    updates[row] = -honest * factor
+    single = ("median", "krum", "multi-krum", "geometric-median", "bulyan", "centred-clipping")
+    for chain in (*([name] for name in single), ["nearest-neighbour-mixing", "trimmed-mean"]):
+        found = combined(chain, updates, Setting(1, 1.0, None))
+        assert (found - honest).norm() < 0.5 * honest.norm(), chain
+    assert rules.trust_root(-updates * 10, honest).isfinite().all()
