@@ -1,42 +1,40 @@
-"""A model as an ONNX file, for whoever serves it without this program.
+"""Writes a model as ONNX: from `features`, float32[n, d], to `scores`, float32[n, classes]."""
 
-It takes features as they were learned from, float32[n, d], and gives scores, float32[n, classes];
-the class of the largest is what the model says.
-"""
-
+import io
+import json
 import logging
+import re
 import warnings
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, redirect_stderr
 from typing import Any, Final
 
 import torch
+from torch import nn
 
 from tclearn.installing import pip_install
 
 from .errors import SpecError
-from .model import ModelSpec, Weights, as_module
 
 INPUT: Final = "features"
 OUTPUT: Final = "scores"
 
 
-def to_onnx(spec: ModelSpec, weights: Weights) -> bytes:
-    """Return a model in ONNX.
+def to_onnx(module: nn.Module, input_count: int, metadata: Mapping[str, Any]) -> bytes:
+    """Return a module in ONNX; each value of the metadata is stored as JSON.
 
     Raises:
-        SpecError: The libraries for it are not installed, or it has parts that ONNX does not know.
+        SpecError: The libraries are not installed, or ONNX cannot express the module.
     """
     try:
         import onnxscript  # noqa: F401 (torch needs it, and would say so in a page)
     except ImportError:
         raise SpecError(f"ONNX needs other packages: {pip_install('onnx', 'onnxscript')}") from None
-    module = as_module(spec, weights).eval()
-    logging.getLogger("torch.onnx").setLevel(logging.ERROR)
     try:
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # of torch, about its own parts
+        with _quiet():
             program = torch.onnx.export(
-                module,
-                (torch.zeros(2, spec.input_count),),
+                module.eval(),
+                (torch.zeros(2, input_count),),
                 input_names=[INPUT],
                 output_names=[OUTPUT],
                 dynamic_shapes=({0: torch.export.Dim("patients")},),
@@ -44,14 +42,35 @@ def to_onnx(spec: ModelSpec, weights: Weights) -> bytes:
                 verbose=False,
             )
     except Exception as error:
-        reason = str(error).partition("\n")[0] or type(error).__name__
-        raise SpecError(f"the model cannot be written as ONNX: {reason}") from error
+        cause = error.__cause__ or error  # the outer error only names the exporter's step
+        raise SpecError(f"the model cannot be written as ONNX: {_reason(cause)}") from cause
     if program is None:
         raise SpecError("the model cannot be written as ONNX")
     model = program.model_proto
     parts: list[Any] = [model, model.graph, *model.graph.node, *model.graph.value_info]
     for part in parts:
-        del part.metadata_props[:]  # traces of calls, with paths of this machine
+        del part.metadata_props[:]  # stack traces, with paths of this machine
         part.doc_string = ""
+    for key, value in metadata.items():
+        model.metadata_props.add(key=key, value=json.dumps(value, ensure_ascii=False))
     found: bytes = model.SerializeToString(deterministic=True)
     return found
+
+
+def _reason(error: BaseException) -> str:
+    line = re.sub(r"\x1b\[[0-9;]*m", "", str(error)).strip().partition("\n")[0]
+    if "data-dependent" in line.lower():
+        return "it branches on the value of a tensor; use torch.where instead of if"
+    return line or type(error).__name__
+
+
+@contextmanager
+def _quiet() -> Iterator[None]:
+    """Suppress the exporter's warnings about its own parts, and its dumps of partial graphs."""
+    disabled = logging.root.manager.disable
+    logging.disable(logging.ERROR)
+    try:
+        with warnings.catch_warnings(action="ignore"), redirect_stderr(io.StringIO()):
+            yield
+    finally:
+        logging.disable(disabled)

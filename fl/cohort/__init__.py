@@ -46,6 +46,7 @@ __all__ = [
     "fitted_on",
     "hospital_count",
     "joined",
+    "oddities",
     "proposal",
     "quality",
     "recipes",

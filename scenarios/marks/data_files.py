@@ -26,7 +26,7 @@ from tclearn.fl.tables.numbers import Numbers, numbers_of, sign_shown
 from tclearn.fl.tables.rules import Sign
 from tclearn.fl.tables.suffixes import ARRAYS_SUFFIX, TEXT_SUFFIXES, suffix_of
 from tclearn.fl.tables.table import Table, is_text
-from tclearn.fl.text import spreadsheet_cell
+from tclearn.fl.text import formed, spreadsheet_cell
 
 from .errors import MarkError
 
@@ -178,6 +178,7 @@ def marked_file(
     if suffix_of(path) not in TEXT_SUFFIXES:
         raise MarkError(f"{path}: expected {', '.join(TEXT_SUFFIXES)} or {ARRAYS_SUFFIX}")
     cells = read_cells(path, decimal)
+    kept = [formed(name) for name in kept]
     for name in kept:
         cells.table.check(name, "column")
     return _written(cells, mark_table(cells.values, cells.digits, key, destination), kept)

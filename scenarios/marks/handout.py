@@ -7,14 +7,15 @@ the member's fingerprint (`fl.marks.fingerprint`).
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.model import ModelSpec, Weights, from_bytes, spec_of
+from tclearn.fl.foreign import foreign_weights
+from tclearn.fl.model import ModelSpec, Weights, spec_of, to_bytes
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 from tclearn.ledger.storage.durability import read_regular
@@ -29,15 +30,13 @@ CARD_SUFFIX: Final = ".card.json"
 
 
 @dataclass(frozen=True, slots=True)
-class Loaded:
+class SuspectModel:
     """A model read from a file."""
 
     spec: ModelSpec
     """Its architecture."""
     weights: Weights
     """Its parameters."""
-    file: bytes
-    """The file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +57,7 @@ def card(
     member: NodeId | None,
     node: NodeId,
     key: PrivateKey,
+    preprocessing: Mapping[str, Any] | None,
 ) -> bytes:
     """Return the signed card of a model that is handed out.
 
@@ -67,6 +67,7 @@ def card(
         member: For whom the copy is; None if it is the recorded model itself.
         node: Who hands it out.
         key: Its voting key.
+        preprocessing: As `fl.prepared.preprocessing` gives it; None if it is not known.
     """
     weights = next(iter(files.values()))
     said = {
@@ -75,30 +76,34 @@ def card(
         "recorded": source.chain.model.tensors.hex(),
         "tensors": tensor_digest(weights).hex(),
         "member": member,
+        "preprocessing": preprocessing,
     }
     digests = {name: sha256(file).hex() for name, file in files.items()}
     return stated(CARD_KIND, digests, said, node, key)
 
 
-def load(path: Path) -> Loaded:
-    """Read a model; nothing says where it comes from.
+def load(path: Path) -> SuspectModel:
+    """Read a model in any form that `fl.foreign` knows, without checking its origin.
 
     Raises:
         MarkError: It cannot be read, or holds no model.
     """
     try:
-        file = read_regular(path, BLOB_SIZE_MAX)
-    except OSError as error:
-        raise MarkError(f"cannot read {path}: {error.strerror}") from None
-    try:
-        spec = spec_of(file)
-        return Loaded(spec, from_bytes(spec, file), file)
+        weights = foreign_weights(_read(path))
+        return SuspectModel(spec_of(to_bytes(weights)), weights)
     except WeightsError as error:
         raise MarkError(f"{path} holds no model: {error}") from None
 
 
-def load_signed(path: Path, chain: ChainState) -> tuple[Loaded, Card]:
-    """Read a model whose card is signed by a member and has its digest.
+def _read(path: Path) -> bytes:
+    try:
+        return read_regular(path, BLOB_SIZE_MAX)
+    except OSError as error:
+        raise MarkError(f"cannot read {path}: {error.strerror}") from None
+
+
+def verified_card(path: Path, chain: ChainState) -> Card:
+    """Return the card of a model, if a member signed it and it has the digest of the file.
 
     Args:
         path: The model; its card stands beside it.
@@ -108,7 +113,9 @@ def load_signed(path: Path, chain: ChainState) -> tuple[Loaded, Card]:
         CardError: The card is forged, or belongs to another file or another chain.
         MarkError: A file cannot be read.
     """
-    place, found = card_of(path), load(path)
+    place, file = card_of(path), _read(path)
+    if path.suffix == ".onnx" and not place.exists():  # one card covers both files of an export
+        place = card_of(path.with_suffix(".safetensors"))
     try:
         data = read_regular(place, STATEMENT_SIZE_MAX)
     except OSError as error:
@@ -122,7 +129,7 @@ def load_signed(path: Path, chain: ChainState) -> tuple[Loaded, Card]:
         raise CardError(f"{place}: {error}") from None
     if said.get("chain") != chain.chain_id.hex():
         raise CardError(f"{place} belongs to a model of another run")
-    digest = sha256(found.file).hex()
+    digest = sha256(file).hex()
     if digest not in subject.values():
         raise CardError(
             f"{path} was changed: expected SHA-256 {', '.join(subject.values())}, found {digest}"
@@ -130,7 +137,7 @@ def load_signed(path: Path, chain: ChainState) -> tuple[Loaded, Card]:
     height, member = said.get("height"), said.get("member")
     if type(height) is not int or not isinstance(member, str | None):
         raise CardError(f"{place} does not say what model it belongs to")
-    return found, Card(signer, height, member)
+    return Card(signer, height, member)
 
 
 def card_of(model: Path) -> Path:

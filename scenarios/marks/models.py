@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
@@ -12,6 +13,7 @@ from tclearn.fl.marks.fingerprint import fingerprinted, trace
 from tclearn.fl.marks.ownership import MARKING, embed, extract
 from tclearn.fl.marks.signs import ALPHA, Match
 from tclearn.fl.model import from_bytes, spec_of, to_bytes
+from tclearn.fl.prepared import preprocessing
 from tclearn.fl.training.numerics import pin
 
 from ..coalition.founding import voting_key
@@ -21,7 +23,7 @@ from ..scenario.data import divided
 from ..scenario.streams import stream_seed
 from ..system.files import check_new, write_new
 from .errors import MarkError
-from .handout import card, card_of, load, load_signed
+from .handout import card, card_of, load, verified_card
 from .keys import key_digest, read_key
 from .register import (
     KEY_FILE,
@@ -31,6 +33,7 @@ from .register import (
     register,
     registrations,
 )
+from .serving import fitted_in, served
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +48,8 @@ class Export:
     """The digest of the file."""
     registration: int | None
     """The number of its fingerprint in the register, if it has one."""
+    preprocessing: Mapping[str, Any] | None
+    """Columns, classes and scaling; None if the data of the run were not found."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,6 +75,8 @@ def export_model(
     """Write the recorded model of a run and its signed card; a member's copy is marked."""
     scenario, source = unpacked(run), recorded_model(run, height)
     check_new(path)
+    if onnx and path.suffix == ".onnx":
+        raise MarkError(f"--out names the weights; {path.with_suffix('.safetensors')} writes both")
     node = scenario.hospitals[0]
     signer = voting_key(scenario, node)
     file, entry = source.file, None
@@ -81,14 +88,20 @@ def export_model(
             0, "copy", copy_for, key_digest(secret), source.height, sha256(file).hex()
         )
     files = {path: file}
+    fitted = fitted_in(scenario, run)
     if onnx:
-        from .serving import served
-
-        files[path.with_suffix(".onnx")] = served(scenario, run, file)
-    _write(files, source, copy_for, node, signer)
+        files[path.with_suffix(".onnx")] = served(scenario, run, file, fitted)
+    described = fitted and preprocessing(fitted)
+    _write(files, source, copy_for, node, signer, described)
     if entry is not None:
         entry = register(run, source, entry, node, signer)
-    return Export(source.height, node, sha256(file).hex(), None if entry is None else entry.number)
+    return Export(
+        height=source.height,
+        signer=node,
+        sha256=sha256(file).hex(),
+        registration=None if entry is None else entry.number,
+        preprocessing=described,
+    )
 
 
 def embed_mark(
@@ -98,7 +111,8 @@ def embed_mark(
     check_new(path)
     scenario, source = unpacked(run), recorded_model(run)
     node = _member(owner, source)
-    found, _ = load_signed(model, source.chain)
+    verified_card(model, source.chain)
+    found = load(model)
     secret = read_key(key, make=True)
     pin()
     there = with_data(scenario, run, None)
@@ -108,7 +122,8 @@ def embed_mark(
     samples = cohort.shares[scenario.hospitals.index(owner)].train
     file = to_bytes(embed(found.spec, found.weights, samples, MARKING, secret, bits))
     signer = voting_key(scenario, node)
-    _write({path: file}, source, None, node, signer)
+    fitted = fitted_in(scenario, run)
+    _write({path: file}, source, None, node, signer, fitted and preprocessing(fitted))
     return register(
         run,
         source,
@@ -187,9 +202,11 @@ def _write(
     member: NodeId | None,
     node: NodeId,
     key: PrivateKey,
+    described: Mapping[str, Any] | None,
 ) -> None:
     """Write a model, the weights first, and its card."""
-    said = card({path.name: file for path, file in files.items()}, source, member, node, key)
+    named = {path.name: file for path, file in files.items()}
+    said = card(named, source, member, node, key, described)
     write_new({**files, card_of(next(iter(files))): said})
 
 

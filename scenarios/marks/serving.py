@@ -1,33 +1,49 @@
-"""A recorded model in ONNX, for whoever serves it without this program."""
+"""Prepares the model of a run for use without this program."""
 
 from pathlib import Path
 
+from tclearn.fl.cohort import Fitted
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, from_bytes, spec_of
+from tclearn.fl.model import ModelSpec, as_module, from_bytes, spec_of
 from tclearn.fl.onnx import to_onnx
+from tclearn.fl.prepared import Prepared
 from tclearn.fl.training.numerics import pin
 
 from ..coalition.learning.architecture import architecture
 from ..runs.recorded import with_data
-from ..scenario.data import divided
+from ..scenario.data import divided, fitted_by
 from ..scenario.models import CnnModel, ModuleModel
+from ..scenario.own_code import own
 from ..scenario.scenario import Scenario
 from ..scenario.streams import stream_seed
 from .errors import MarkError
 
 
-def served(scenario: Scenario, run: Path, file: bytes) -> bytes:
-    """Return a model of a run as an ONNX file.
+def fitted_in(scenario: Scenario, run: Path) -> Fitted | None:
+    """Return the preprocessing of a run; None if its data are not here."""
+    there = with_data(scenario, run, None)
+    return None if there is None else fitted_by(there, stream_seed(scenario.seed, "cohort"))
+
+
+def served(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) -> bytes:
+    """Return a model of a run as ONNX, beginning with its preprocessing if that is known.
 
     Raises:
-        MarkError: The libraries are not installed, or the data of the run are not here.
+        MarkError: The libraries are not installed, or ONNX cannot express the model.
         MisfitError: The model is code that nobody has allowed to run.
     """
     pin()
     spec = _spec(scenario, run, file)
+    module = as_module(spec, from_bytes(spec, file))
     try:
-        return to_onnx(spec, from_bytes(spec, file))
+        if fitted is None:
+            return to_onnx(module, spec.input_count, {"input": "preprocessed"})
+        whole = Prepared(fitted, module)
+        return to_onnx(whole, len(whole.columns), {"input": "measured", **whole.preprocessing})
     except SpecError as error:
+        if isinstance(section := scenario.model, ModuleModel) and error.__cause__:
+            code = own(f"{section.file}:{section.name}", repeatable=False)
+            raise MarkError(f"{code.place_of(error.__cause__)}: {error}") from None
         raise MarkError(str(error)) from None
 
 

@@ -16,8 +16,8 @@ from tclearn.crypto.keys.signature import PrivateKey, PublicKey, sign, verify
 
 from .errors import MarkError
 
-STATEMENT_SIZE_MAX: Final = 2**16
-"""Bytes of the longest envelope."""
+STATEMENT_SIZE_MAX: Final = 2**26
+"""Bytes of the longest envelope: the card of a model for large images describes every pixel."""
 
 _PAYLOAD_TYPE: Final = "application/vnd.in-toto+json"
 _STATEMENT_TYPE: Final = "https://in-toto.io/Statement/v1"
@@ -52,7 +52,12 @@ def stated(
         "payload": b64encode(payload).decode(),
         "signatures": [{"keyid": node, "sig": b64encode(signature).decode()}],
     }
-    return json.dumps(envelope, separators=(",", ":")).encode() + b"\n"
+    line = json.dumps(envelope, separators=(",", ":")).encode() + b"\n"
+    if len(line) > STATEMENT_SIZE_MAX:
+        raise MarkError(
+            f"a signed statement has at most {STATEMENT_SIZE_MAX} bytes, not {len(line)}"
+        )
+    return line
 
 
 def checked(

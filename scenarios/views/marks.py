@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import asdict
+from typing import Any
 
 from tclearn.crypto.keys.identity import natural
 from tclearn.fl.marks.signs import Match, named
@@ -46,3 +47,15 @@ def _matches(matches: tuple[Match, ...], key: str, verdict: str) -> Output:
 
 def _scores(match: Match) -> tuple[str, str]:
     return f"{match.deviations:.1f}", f"{match.p_value:.1e}"
+
+
+def input_facts(preprocessing: Mapping[str, Any] | None) -> list[tuple[str, str]]:
+    """Describe the input and output of an exported model."""
+    if preprocessing is None:
+        return [("input", "unknown: the data of the run were not found, so nothing is scaled")]
+    shape, count = preprocessing["image_shape"], len(preprocessing["columns"])
+    columns = f"images of {' x '.join(map(str, shape))}, flattened" if shape else f"{count} columns"
+    return [
+        ("input", f"{columns}; the card and --json give order and preprocessing"),
+        ("output", f"scores for {', '.join(preprocessing['classes'])}"),
+    ]

@@ -11,6 +11,7 @@ from tclearn.fl.cohort.scanners import SCANNERS, lesion_odds, scanners
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import (
     ModelSpec,
+    as_module,
     flatten,
     from_bytes,
     initial_weights,
@@ -90,7 +91,7 @@ def test_no_model_finds_more_lesions_than_the_rule_that_knows_how_images_are_mad
 def test_a_model_in_onnx_scores_as_we_do(spec: ModelSpec) -> None:
     weights = initial_weights(spec, 3)
     features = torch.randn(5, spec.input_count, generator=torch.Generator().manual_seed(0))
-    session = onnxruntime.InferenceSession(to_onnx(spec, weights))
+    session = onnxruntime.InferenceSession(to_onnx(as_module(spec, weights), spec.input_count, {}))
     (found,) = session.run(None, {"features": features.numpy()})
     torch.testing.assert_close(torch.from_numpy(found), scores(spec, weights, features))
 
@@ -116,13 +117,44 @@ class Refuses(nn.Module):
     [
         (Batch, "'bn1.running_mean' is a buffer, which no update carries; use GroupNorm"),
         (dict, "expected a torch.nn.Module, found dict"),
-        (nn.ReLU, "has no parameters, and so nothing to learn"),
-        (lambda: nn.Linear(4, 3), r"for input float32\[2, 4\] expected output \[2, 2\], found"),
-        (Refuses, r"fails for input float32\[2, 4\]: mat1 and mat2 shapes"),
-        (lambda: nn.Linear(4, 2).double(), "expected 'weight' to be float32 that is learned"),
-        (lambda: 1 / 0, "cannot be made: division by zero"),
+        (nn.ReLU, "has no trainable parameters"),
+        (lambda: nn.Linear(4, 3), r"expected output \[2, 2\], found \[2, 3\], for input"),
+        (Refuses, r"mat1 and mat2 shapes .*, for input float32\[2, 4\]"),
+        (lambda: nn.Linear(4, 2).double(), "expected 'weight' to be float32, found torch.float64"),
+        (lambda: 1 / 0, "division by zero, when it was made"),
     ],
 )
 def test_a_module_that_does_not_fit_is_refused_with_one_sentence(make: type, sentence: str) -> None:
     with pytest.raises(SpecError, match=f"^mine:? {sentence}"):
         net_of("mine", make, (4,), 2)
+
+
+class Ordinary(nn.Module):
+    """A frozen body, a lazy layer, shared weights, a constant and a final squeeze."""
+
+    def __init__(self):
+        super().__init__()
+        self.body = nn.Sequential(nn.Linear(6, 4), nn.BatchNorm1d(4)).requires_grad_(False)
+        self.first, self.second, self.head = nn.Linear(4, 4), nn.Linear(4, 4), nn.LazyLinear(3)
+        self.second.weight = self.first.weight
+        self.register_buffer("scale", torch.tensor(2.0))
+
+    def forward(self, features):
+        features *= self.scale
+        return self.head(self.second(self.first(self.body(features)))).squeeze()
+
+
+def test_an_ordinary_module_trains_and_is_the_same_wherever_it_is_built():
+    spec, elsewhere = (spec_of_net(net_of("mine", Ordinary, (6,), 3)) for _ in range(2))
+    start = initial_weights(spec, 1)
+    assert set(start) == {"first.weight", "first.bias", "second.bias", "head.weight", "head.bias"}
+    rows, last_batch_of_one = samples(9, 6, 3, 1), TrainingSpec(1, 8, 0.1)
+    stacked = slices_of(spec, [rows])
+    (trained,) = train_slices(spec, flatten(start)[None], stacked, KEYS[:1], last_batch_of_one)
+    assert not trained.equal(flatten(start))
+    weights, features = unflatten(spec, trained), torch.tensor(rows.features)
+    session = onnxruntime.InferenceSession(to_onnx(as_module(elsewhere, weights), 6, {}))
+    for batch in (features, features[:1]):
+        expected = scores(spec, weights, batch)
+        (found,) = session.run(None, {"features": batch.numpy()})
+        torch.testing.assert_close(torch.from_numpy(found), expected)

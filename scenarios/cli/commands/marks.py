@@ -43,6 +43,7 @@ def export_model(
     """Export the model of a run with a signed provenance statement (its card)."""
     from ...marks import models
     from ...marks.handout import card_of
+    from ...views.marks import input_facts
 
     path = out or Path(f"{run.resolve().name}{f'-{member}' if member else ''}.safetensors")
     export = models.export_model(run, path, member=member, height=height, onnx=onnx)
@@ -54,10 +55,13 @@ def export_model(
         "for": member,
         "registration": export.registration,
         "sha256": export.sha256,
+        "preprocessing": export.preprocessing,
     }
     facts = [("model", f"{path}: accepted at height {export.height}")]
     if onnx:
-        facts.append(("onnx", f"{data['onnx']}: the same, for features as in the run"))
+        takes = "patients as measured" if export.preprocessing else "preprocessed features only"
+        facts.append(("onnx", f"{data['onnx']}: takes {takes}"))
+    facts += input_facts(export.preprocessing)
     facts.append(("card", f"{card_of(path)}: signed by {export.signer}"))
     if export.registration is not None:
         facts += [
@@ -81,11 +85,11 @@ def check_model(model: ModelArgument, genesis: GenesisOption) -> Output:
     from tclearn.ledger.format.block import core_hash
 
     from ...marks.errors import CardError
-    from ...marks.handout import load_signed
+    from ...marks.handout import verified_card
 
     block = read_genesis_file(genesis)
     try:
-        _, card = load_signed(model, start(block, core_hash(block.core)))
+        card = verified_card(model, start(block, core_hash(block.core)))
     except CardError as error:
         return Output([(bad("not sound"), f": {error}")], {"sound": False, "reason": str(error)}, 1)
     copy = "" if card.member is None else f", the copy for {card.member}"
