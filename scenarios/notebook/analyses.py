@@ -14,7 +14,7 @@ from ..scenario.given import Source, checked, document_given, is_text
 from ..text.markup import Displayable
 from ..text.parts import Facts, Part, bold
 from ..trust.inputs import attribute_named, deadlines, graph_of, time_limit_us
-from ..trust.report import Report, analyse
+from ..trust.report import QuorumAnalysis, analyse
 from ..trust.scenario import scenario_trust
 from ..views.compare import comparison_output
 from ..views.quorums import analysis_output
@@ -51,7 +51,7 @@ class PrintedComparison(Displayable, Comparison):
         return comparison_output(self).parts
 
 
-class PrintedQuorums(Displayable, Report):
+class PrintedQuorums(Displayable, QuorumAnalysis):
     """The nodes that can halt or split a network."""
 
     def parts(self) -> Iterable[Part]:

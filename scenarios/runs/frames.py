@@ -11,6 +11,8 @@ from typing import Any, Final
 
 import pandas as pd
 
+from tclearn.fl.text import unescaped_cell
+
 from .errors import ReportError
 from .tables import Kind
 
@@ -63,7 +65,7 @@ def read_table(path: Path, columns: Mapping[str, Kind]) -> pd.DataFrame:
 def _column(values: Sequence[str], kind: Kind) -> "pd.Series[Any]":
     match kind:
         case "text":
-            return pd.Series(values, dtype=object)
+            return pd.Series([unescaped_cell(each) for each in values], dtype=object)
         case "truth":
             return pd.Series([_TRUTH[each] for each in values], dtype=bool)
         case "number":

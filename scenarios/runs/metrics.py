@@ -7,6 +7,7 @@ from math import isnan
 from pathlib import Path
 from typing import Any
 
+from tclearn.fl.text import spreadsheet_cell
 from tclearn.ledger.errors import StoreError
 
 from ..coalition.learning.update_log import UpdateRow
@@ -89,7 +90,8 @@ def write_tables(outcome: Outcome, folder: Path) -> None:
         folder.mkdir(exist_ok=True)
         for name, table in tables(outcome).items():
             with (folder / f"{name}.csv").open("w", encoding="utf-8", newline="") as file:
-                csv.writer(file, lineterminator="\n").writerows([COLUMNS[name], *table])
+                cells = (map(spreadsheet_cell, row) for row in (COLUMNS[name], *table))
+                csv.writer(file, lineterminator="\n").writerows(cells)
     except OSError as error:
         raise StoreError(f"cannot write the tables in {folder}: {error.strerror}") from None
 

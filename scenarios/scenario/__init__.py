@@ -5,6 +5,7 @@ __all__ = [
     "data",
     "data_check",
     "data_section",
+    "delay_files",
     "document",
     "faults",
     "fields",

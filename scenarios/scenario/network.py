@@ -174,7 +174,7 @@ def _as_list(value: object) -> object:
 
 
 def _form_of_graph(value: object) -> str:
-    if isinstance(value, str) and value.endswith(GRAPH_SUFFIXES):
+    if isinstance(value, str) and value.lower().endswith(GRAPH_SUFFIXES):
         return "file"
     return "edges" if isinstance(value, (list, tuple)) else "name"
 

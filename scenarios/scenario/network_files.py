@@ -1,4 +1,4 @@
-"""Graphs and measured delays from files: GraphML, GML, and text with a delay in each line.
+"""Reads the links of a network from GraphML or GML, and checks the files that a network names.
 
 Every fault is one sentence with the file, the line or the link, what was expected and found. What
 stands in a file and has no meaning here, such as the colours of a drawing, is passed over.
@@ -6,20 +6,22 @@ stands in a file and has no meaning here, such as the colours of a drawing, is p
 
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from difflib import get_close_matches
 from itertools import islice, pairwise
-from math import isfinite
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
+from xml.etree import ElementTree
 
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.text import folded
 
 from ..errors import ScenarioError, shown
 from . import units
 from .checks import Path as YamlPath
-from .document import read_file
+from .delay_files import read_delays
+from .document import read_bytes, read_file
 from .network import (
-    DELAYS_MAX,
     DELAYS_SUFFIXES,
     EDGES_MAX,
     GRAPH_SUFFIXES,
@@ -32,6 +34,7 @@ from .network import (
     NetworkSection,
 )
 from .network_checks import breaks_in_edges
+from .site_names import hospital_name
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -49,47 +52,18 @@ Parsers take a thousand bytes for one."""
 _GRAPH: Final = re.compile(r"<(?:\w+:)?graph[\s>]")
 """The beginning of a graph in GraphML."""
 
-DELAYS_SIZE_MAX: Final = 4 * 2**20
-"""The largest file of delays, in bytes."""
+_ENCODING: Final = re.compile(rb"""<\?xml[^>]*encoding=["']([\w-]+)""")
 
-_ATTRIBUTES: Final = ("latency", "jitter", "loss", "bandwidth")
-"""What is read of an edge."""
+_ATTRIBUTES: Final = {
+    **dict.fromkeys(("latency", "delay"), "latency"),
+    **dict.fromkeys(("loss", "packet loss", "packetloss", "loss rate"), "loss"),
+    "jitter": "jitter",
+    "bandwidth": "bandwidth",
+}
+"""The attributes of an edge that are read, by their names as `fl.text.folded` gives them."""
 
-_NUMBER_MAX: Final = 40
-"""The most characters in a number."""
-
-_NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?", re.ASCII)
-
-
-def read_delays(path: Path) -> tuple[int, ...]:
-    """Read measured delays, in microseconds: a duration in each line, a bare number in ms.
-
-    Empty lines and what follows ``#`` are passed over, and so is the heading of a CSV file.
-
-    Raises:
-        ScenarioError: The file cannot be read, or a line is no delay.
-    """
-    found: list[int] = []
-    heading_may_come = path.suffix == ".csv"
-    for number, line in enumerate(
-        read_file(path, str(path), DELAYS_SIZE_MAX).splitlines(), start=1
-    ):
-        text = line.partition("#")[0].strip()
-        if not text:
-            continue
-        heading = heading_may_come and text[0].isalpha()
-        heading_may_come = False
-        if heading:
-            continue
-        try:
-            found.append(_milliseconds(text))
-        except ScenarioError as error:
-            raise ScenarioError(f"{path}:{number}: {error}") from None
-        if len(found) > DELAYS_MAX:
-            raise ScenarioError(f"{path}: expected 1 to {DELAYS_MAX} delays, found more")
-    if not found:
-        raise ScenarioError(f"{path}: expected 1 to {DELAYS_MAX} delays, found 0")
-    return tuple(found)
+_HOST_BANDWIDTHS: Final = ("host_bandwidth_up", "host_bandwidth_down")
+"""Attributes of a node in the graphs of the Shadow simulator."""
 
 
 def read_graph(path: Path, hospitals: Sequence[str]) -> tuple[Edge, ...]:
@@ -98,7 +72,8 @@ def read_graph(path: Path, hospitals: Sequence[str]) -> tuple[Edge, ...]:
     A node is a hospital by its attribute ``name``, or else by its id (GraphML) or label (GML). An
     edge may have a ``latency`` (a number of ms, or text such as ``50 ms``), a ``jitter`` (its
     standard deviation, which makes it lognormal), a ``loss`` and a ``bandwidth``; in GraphML, the
-    default of such a key stands for every edge without a value.
+    default of such a key stands for every edge without a value. A name may carry its unit, as in
+    ``delay (s)``. Self-loops are skipped: a hospital sends nothing to itself.
 
     Raises:
         ScenarioError: The file is no such graph.
@@ -113,7 +88,10 @@ def read_graph(path: Path, hospitals: Sequence[str]) -> tuple[Edge, ...]:
     edges = []
     for *ends, attributes in graph.edges(data=True):
         first, second = sorted(names[end] for end in ends)
-        link = _link(attributes, f"{path}: {first} - {second}")
+        if first == second:
+            continue
+        hosts = [graph.nodes[end].get(key) for end in ends for key in _HOST_BANDWIDTHS]
+        link = _link(attributes, [*filter(None, hosts)], f"{path}: {first} - {second}")
         edges.append(Edge(NodeId(first), NodeId(second), link))
     for _, sentence in breaks_in_edges(edges, hospitals):
         raise ScenarioError(f"{path}: {sentence}")
@@ -129,7 +107,7 @@ def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[Yaml
     graph = network.graph
     here: YamlPath = ("network", "graph")
     try:
-        if isinstance(graph, str) and graph.endswith(GRAPH_SUFFIXES):
+        if isinstance(graph, str) and graph.lower().endswith(GRAPH_SUFFIXES):
             read_graph(Path(graph), hospitals)
         for path, latency in latencies_in(network):
             here = path
@@ -157,31 +135,53 @@ def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
 def _parse(path: Path) -> "nx.Graph[Any]":
     import networkx as nx  # heavy; most scenarios name no file
 
-    text = read_file(path, str(path), GRAPH_SIZE_MAX)
-    part, count_max, name = _PARTS[path.suffix]
+    text, suffix = _text(path), path.suffix.lower()
+    part, count_max, name = _PARTS[suffix]
     if sum(1 for _ in islice(part.finditer(text), count_max + 1)) > count_max:
         raise ScenarioError(f"{path}: expected at most {count_max} {name}, found more")
-    if path.suffix == ".graphml" and len(_GRAPH.findall(text)) > 1:
+    if suffix == ".graphml" and len(_GRAPH.findall(text)) > 1:
         raise ScenarioError(f"{path}: expected one graph, found several")  # the rest would be lost
     try:
-        if path.suffix == ".gml":
+        if suffix == ".gml":
             parsed: nx.Graph[Any] = nx.parse_gml(text, label=None)  # type: ignore[call-overload]  # stub
         else:
             parsed = nx.parse_graphml(text)
+            defaults = _edge_defaults(text)
             for *_, attributes in parsed.edges(data=True):
-                # networkx keeps the defaults of keys beside the graph.
-                attributes.update(parsed.graph.get("edge_default", {}) | attributes)
+                attributes.update(defaults | attributes)
     except Exception as error:  # networkx raises whatever its parsers raise
         said = shown((str(error) or type(error).__name__).splitlines()[0])
-        raise ScenarioError(f"{path}: not {path.suffix[1:].upper()}: {said}") from None
+        raise ScenarioError(f"{path}: not {suffix[1:].upper()}: {said}") from None
     return parsed
+
+
+def _text(path: Path) -> str:
+    """Return the text of a file, in the encoding that its XML declaration names."""
+    data = read_bytes(path, str(path), GRAPH_SIZE_MAX)
+    if declared := _ENCODING.match(data):
+        with suppress(LookupError, UnicodeError):
+            if (text := data.decode(declared[1].decode())).startswith("<"):
+                return text
+    return read_file(path, str(path), GRAPH_SIZE_MAX).lstrip()
+
+
+def _edge_defaults(text: str) -> dict[str, str]:
+    """Return the defaults of GraphML keys for edges; networkx omits those declared for `all`."""
+    keys = ElementTree.fromstring(text).iterfind("{*}key")  # noqa: S314 (as networkx parsed it)
+    return {
+        key.get("attr.name", ""): default
+        for key in keys
+        if key.get("for", "all") in ("edge", "all") and (default := key.findtext("{*}default"))
+    }
 
 
 def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict[Any, str]:
     """Return the hospital of each node; each hospital is one node."""
     names: dict[Any, str] = {}
     for node, attributes in graph.nodes(data=True):
-        names[node] = str(attributes.get("name", attributes.get("label", node)))
+        name = str(attributes.get("name", attributes.get("label", node)))
+        is_site = name not in hospitals and hospital_name(name) in hospitals
+        names[node] = hospital_name(name) if is_site else name
     for node, name in names.items():
         if name not in hospitals:
             near = get_close_matches(name, hospitals, n=1)
@@ -199,23 +199,39 @@ def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict
     return names
 
 
-def _link(attributes: Mapping[str, Any], place: str) -> LinkSection:
-    """Read what an edge has of its own."""
-    for key in attributes:
-        near = get_close_matches(str(key).lower(), _ATTRIBUTES, n=1, cutoff=0.8)
-        if near and key not in _ATTRIBUTES:
-            raise ScenarioError(f"{place}: {shown(key)}: unknown key; did you mean '{near[0]}'?")
-    key = ""
+def _known(attributes: Mapping[str, Any], place: str) -> dict[str, tuple[str, str]]:
+    """Return value and unit of the attributes that are read.
+
+    Raises:
+        ScenarioError: A name seems misspelled, or two names mean the same.
+    """
+    found: dict[str, tuple[str, str]] = {}
+    for key, value in attributes.items():
+        name, unit = units.split_unit(str(key))
+        meant = _ATTRIBUTES.get(folded(name))
+        if meant is None:
+            for near in get_close_matches(folded(name), _ATTRIBUTES.values(), n=1, cutoff=0.8):
+                raise ScenarioError(f"{place}: {shown(key)}: unknown key; did you mean '{near}'?")
+        elif key == meant or meant not in attributes:
+            if meant in found:
+                raise ScenarioError(f"{place}: {shown(key)}: a second {meant}; keep one")
+            found[meant] = str(value), unit
+    return found
+
+
+def _link(attributes: Mapping[str, Any], hosts: Sequence[object], place: str) -> LinkSection:
+    """Read an edge; without a bandwidth of its own it has the lowest of its two hosts."""
+    known, key = _known(attributes, place), ""
     try:
-        mean = jitter = loss = bandwidth = None
-        if (key := "latency") in attributes:
-            mean = _milliseconds(attributes[key])
-        if (key := "jitter") in attributes:
-            jitter = _milliseconds(attributes[key])
-        if (key := "loss") in attributes:
-            loss = units.parse_fraction(_plain(attributes[key]))
-        if (key := "bandwidth") in attributes:
-            bandwidth = _bandwidth(attributes[key])
+        mean = jitter = loss = None
+        if (key := "latency") in known:
+            mean = units.parse_delay(known[key][0], known[key][1] or "ms")
+        if (key := "jitter") in known:
+            jitter = units.parse_delay(known[key][0], known[key][1] or "ms")
+        if (key := "loss") in known:
+            loss = units.parse_fraction("".join(known[key]))
+        limits = ["".join(known[key])] if (key := "bandwidth") in known else hosts
+        bandwidth = min(map(_bandwidth, limits), default=None)
     except ScenarioError as error:
         raise ScenarioError(f"{place}: {key}: {error}") from None
     if jitter is not None and not mean:
@@ -235,34 +251,11 @@ def _latency(mean_us: int | None, jitter_us: int | None) -> Latency | None:
     )
 
 
-def _plain(value: object) -> str | float:
-    """Return a fraction as the units module reads it; text without a unit is a number."""
-    if isinstance(value, bool) or not isinstance(value, (int, float, str)):
-        raise ScenarioError(f"expected a fraction, found {shown(str(value))}")
-    if isinstance(value, str) and _NUMBER.fullmatch(value) and len(value) <= _NUMBER_MAX:
-        return float(value)
-    return value
-
-
 def _bandwidth(value: object) -> int:
     found = units.parse_bandwidth(str(value))
     if found == 0:
         raise ScenarioError("expected more than zero")
     return found
-
-
-def _milliseconds(value: object) -> int:
-    """Return a delay in microseconds, a bare number of milliseconds rounded to the nearest."""
-    if isinstance(value, str):
-        text = value.strip()
-        if not (_NUMBER.fullmatch(text) and len(text) <= _NUMBER_MAX):
-            return units.parse_duration(text)
-        value = float(text)
-    if isinstance(value, bool) or not isinstance(value, (int, float)):
-        raise ScenarioError(f"expected a delay such as '50 ms', found {shown(str(value))}")
-    if not (isfinite(value) and 0 <= value * 1000 <= units.DURATION_MAX_US):
-        raise ScenarioError(f"expected a delay in milliseconds, found {value}")
-    return round(value * 1000)
 
 
 FILE_SUFFIXES: Final[Mapping[YamlPath, tuple[str, ...]]] = {

@@ -28,7 +28,7 @@ def hospitals_of(sites: Sequence[str], wards: int) -> tuple[str, ...]:
         ScenarioError: Two sites would get one name.
     """
     longest = NAME_MAX if wards == 1 else NAME_MAX - len(f"-{wards}")
-    written = [_written(site)[:longest].rstrip("-") for site in sites]
+    written = [hospital_name(site)[:longest].rstrip("-") for site in sites]
     seen: dict[str, str] = {}
     for site, name in zip(sites, written, strict=True):
         if name and name in seen:
@@ -46,7 +46,7 @@ def hospitals_of(sites: Sequence[str], wards: int) -> tuple[str, ...]:
     return tuple(f"{name}-{ward}" for name in names for ward in range(1, wards + 1))
 
 
-def _written(site: str) -> str:
+def hospital_name(site: str) -> str:
     """Return a site in the letters of a hospital's name; empty if it has others."""
     plain = unicodedata.normalize("NFKD", site.lower().translate(_LETTERS))
     plain = "".join(each for each in plain if not unicodedata.combining(each))

@@ -9,8 +9,9 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Context, Decimal
-from difflib import get_close_matches
 from typing import Final
+
+from tclearn.fl.text import formed
 
 from ..errors import ScenarioError, shown
 
@@ -26,11 +27,25 @@ PPM: Final = 1_000_000
 _TEXT_MAX: Final = 40
 """The most characters in a quantity."""
 
+_HEADING_MAX: Final = 200
+
 # More digits than two quantities of _TEXT_MAX can need, so that no product is rounded.
 _EXACT = Context(prec=2 * _TEXT_MAX)
 
-_QUANTITY = re.compile(r"([0-9]+(?:\.[0-9]+)?) ?([A-Za-zµ%/]+)", re.ASCII)
+_QUANTITY = re.compile(r"([0-9.,]*[0-9](?:[eE][-+]?[0-9]{1,3})?) *([A-Za-z\u00b5\u03bc%/]*)")
 _NUMBER = re.compile(r"-?[0-9]+(?:\.[0-9]+)?", re.ASCII)
+
+_SPELLINGS: Final = {
+    "ns": ("nsec", "nanos", "nanosecond", "nanoseconds"),
+    "us": ("\u00b5s", "\u03bcs", "usec", "\u00b5sec", "micros", "microsecond", "microseconds"),
+    "ms": ("msec", "msecs", "millis", "millisecond", "milliseconds"),
+    "s": ("sec", "secs", "second", "seconds"),
+    "min": ("mins", "minute", "minutes"),
+    "h": ("hr", "hrs", "hour", "hours"),
+}
+"""Other names of the units of time."""
+_BIT_RATE: Final = re.compile(r"([kKMG]?)(?:bps|b/s|[Bb]its?(?:/s|/sec)?)")
+_BYTE_RATE: Final = re.compile(r"([kKMG]?)(?:B|[Bb]ytes?)(?:/s|ps)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,18 +133,20 @@ def parse_fraction(value: str | float) -> int:
     """
     wanted = "expected a fraction from 0 to 1, such as 0.05 or 5 %"
     if isinstance(value, str):
-        match = _QUANTITY.fullmatch(value) if len(value) <= _TEXT_MAX else None
-        if match is None or match[2] != "%":
+        number, unit = _split(value)
+        if number is None or unit not in ("", "%"):
             raise ScenarioError(f"{wanted}, found '{shown(value)}'")
-        ppm = _EXACT.multiply(Decimal(match[1]), Decimal(PPM // 100))
+        ppm = _EXACT.multiply(number, Decimal(PPM // 100 if unit else PPM))
     else:
         if not 0 <= value <= 1:  # also refuses what is not a number
             raise ScenarioError(f"{wanted}, found {value}")
         ppm = _EXACT.multiply(Decimal(repr(value)), Decimal(PPM))
     if ppm > PPM:
-        raise ScenarioError(f"{wanted}, found '{value}'")
+        raise ScenarioError(f"{wanted}, found '{shown(str(value))}'")
     if ppm != int(ppm):
-        raise ScenarioError(f"expected a whole number of millionths, found {value}; round it")
+        raise ScenarioError(
+            f"expected a whole number of millionths, found {shown(str(value))}; round it"
+        )
     return int(ppm)
 
 
@@ -140,19 +157,76 @@ def format_fraction(fraction_ppm: int) -> str:
     return f"{percent}.{decimals} %" if decimals else f"{percent} %"
 
 
-def _parse(text: str, kind: _Kind) -> int:
-    match = _QUANTITY.fullmatch(text) if len(text) <= _TEXT_MAX else None
+def parse_delay(text: str, unit: str = "ms") -> int:
+    """Return a measured delay rounded to microseconds; a bare number is in the given unit.
+
+    Raises:
+        ScenarioError: It is no delay, or the unit is unknown.
+    """
+    number, own = _split(text)
+    if number is None:
+        raise ScenarioError(f"expected a delay such as '50 ms', found '{shown(text)}'")
+    known = time_unit(own or unit)
+    if known is None:
+        problem = _unknown_unit(number, own or unit, _DURATION)
+        raise ScenarioError(problem if own else f"in the heading: {problem}")
+    delay_us = float(number) * (0.001 if known == "ns" else _DURATION.units[known])
+    if delay_us > DURATION_MAX_US:
+        raise ScenarioError(f"expected a delay of at most ten years, found '{shown(text)}'")
+    return round(delay_us)
+
+
+def time_unit(word: str) -> str | None:
+    """Return the unit of time that a word spells, if any."""
+    return next((unit for unit, more in _SPELLINGS.items() if word.lower() in (unit, *more)), None)
+
+
+def split_unit(heading: str) -> tuple[str, str]:
+    """Split a heading such as ``delay (s)`` or ``rtt_us`` into its name and its unit, if any."""
+    text = formed(heading)[:_HEADING_MAX]
+    if bracketed := re.fullmatch(r"(.*?)[ _]*[(\[](?:[^()]*(?:in|,) )?([^()]*)[)\]][^()]*", text):
+        return bracketed[1], bracketed[2].strip()
+    last = re.fullmatch(r"(.*?)(?:[ _]in)?(?:[ _/,.-]+|(?<=[a-z])(?=[A-Z]))([^\W_]+|%)", text)
+    if last and (time_unit(last[2]) or _BIT_RATE.fullmatch(last[2].title()) or last[2] == "%"):
+        return last[1], last[2].title() if last[2][1:] == "bps" else last[2]
+    return text, ""
+
+
+def _split(text: str) -> tuple[Decimal | None, str]:
+    """Return the number and the unit of a quantity; the number is None if it is malformed.
+
+    Raises:
+        ScenarioError: A comma may separate decimals or thousands.
+    """
+    match = _QUANTITY.fullmatch(formed(text)) if len(text) <= _TEXT_MAX else None
     if match is None:
+        return None, ""
+    digits, unit = match.groups()
+    if re.fullmatch(r"[1-9]\d{0,2},\d{3}", digits):
+        readings = " or ".join(digits.replace(",", sign) for sign in (".", ""))
+        raise ScenarioError(f"'{digits}' may be {readings}; write one of these")
+    if grouped := re.fullmatch(r"\d{1,3}([.,])\d{3}(\1\d{3})*(?!\1)[.,]\d+", digits):
+        digits = digits.replace(grouped[1], "")
+    digits = digits.replace(",", ".")
+    return Decimal(digits) if digits.count(".") <= 1 else None, unit
+
+
+def _parse(text: str, kind: _Kind) -> int:
+    number, typed = _split(text)
+    if number is None or not typed:
         raise ScenarioError(_malformed(text, kind))
-    number, unit = match.groups()
-    if unit not in kind.units:
-        raise ScenarioError(_unknown_unit(unit, kind))
-    amount = _EXACT.multiply(Decimal(number), Decimal(kind.units[unit]))
+    rate = _BIT_RATE.fullmatch(typed)
+    unit = f"{rate[1].replace('K', 'k')}bit/s" if rate else time_unit(typed)
+    if unit is None or unit not in kind.units:
+        raise ScenarioError(_unknown_unit(number, typed, kind))
+    amount = _EXACT.multiply(number, Decimal(kind.units[unit]))
     if amount > kind.largest:
         limit = _format(kind.largest, kind)
-        raise ScenarioError(f"expected a {kind.name} of at most {limit}, found '{text}'")
+        raise ScenarioError(f"expected a {kind.name} of at most {limit}, found '{shown(text)}'")
     if amount != int(amount):
-        raise ScenarioError(f"expected a whole number of {kind.smallest}, found '{text}'; round it")
+        raise ScenarioError(
+            f"expected a whole number of {kind.smallest}, found '{shown(text)}'; round it"
+        )
     return int(amount)
 
 
@@ -170,8 +244,11 @@ def _malformed(text: str, kind: _Kind) -> str:
     return f"expected a {kind.name} such as '{kind.example}', found '{shown(text)}'"
 
 
-def _unknown_unit(unit: str, kind: _Kind) -> str:
-    folded = {name.lower(): name for name in kind.units}
-    near = get_close_matches(unit.lower(), folded, n=1)
-    advice = f"did you mean '{folded[near[0]]}'?" if near else f"known are {', '.join(kind.units)}"
+def _unknown_unit(number: Decimal, unit: str, kind: _Kind) -> str:
+    """Suggest by meaning only: a unit that is spelled alike may be off by a factor of millions."""
+    advice = f"known are {', '.join(kind.units)}"
+    if kind is _DURATION and unit == "m":
+        advice = "did you mean 'min' or 'ms'?"
+    elif kind is _BANDWIDTH and (rate := _BYTE_RATE.fullmatch(unit)):
+        advice = f"if these are bytes, write {8 * number} {rate[1].replace('K', 'k')}bit/s"
     return f"expected a unit of {kind.name}, found '{shown(unit)}'; {advice}"

@@ -10,7 +10,7 @@ from typing import Final
 
 from tclearn.consensus.quorums.analysis import Family
 
-from .report import Report
+from .report import QuorumAnalysis
 
 STATES_MAX: Final = 1_000_000
 """The most ways in which nodes may fail, up to exchange, that are counted."""
@@ -32,7 +32,7 @@ class Chances:
     """Whether all minimal sets are known; else both are at least so likely."""
 
 
-def chances_of(report: Report, each: float) -> tuple[Chances, ...]:
+def chances_of(report: QuorumAnalysis, each: float) -> tuple[Chances, ...]:
     """Count what the minimal sets of a report say: of nodes, and of groups if it has any.
 
     Args:

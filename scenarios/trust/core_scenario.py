@@ -17,7 +17,7 @@ from ..scenario.scenario import HOSPITALS_MAX
 from ..scenario.yaml_places import as_yaml
 from .errors import TrustError
 from .graph import ORGANISATION
-from .report import Report
+from .report import QuorumAnalysis
 
 TAGS: Final = (ORGANISATION, "country")
 """Attributes of nodes that become tags of hospitals."""
@@ -26,7 +26,7 @@ _NAME_MAX: Final = 60
 """The most characters of a name, so that a number fits behind it."""
 
 
-def core_scenario(report: Report) -> str:
+def core_scenario(report: QuorumAnalysis) -> str:
     """Write the core of a network as a scenario file.
 
     Raises:

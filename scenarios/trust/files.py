@@ -11,6 +11,7 @@ from typing import Any, Final, TypeAlias
 
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.text import formed
 
 from ..errors import shown
 from .errors import TrustError
@@ -75,7 +76,8 @@ def _listed(entries: list[Any], path: Path) -> TrustGraph:
         node = expect_name(entry.get("node" if core else "publicKey"), f"{place}: its key")
         value = entry.get("qset" if core else "quorumSet")
         where = f"{place} ({shown(node)}): quorumSet"
-        return node, None if value is None else sets.get(value, where)
+        # stellar-core writes {} for a node whose quorum set it has not seen.
+        return node, None if value in (None, {}) else sets.get(value, where)
 
     return _graph(path, entries, one)
 
@@ -112,13 +114,13 @@ def _member(node: NodeId, fields: dict[str, Any]) -> TrustNode:
     if isinstance(more, dict):
         fields = {**more, **fields}
     kept = {
-        key: value
+        formed(key): formed(value)
         for key, value in fields.items()
-        if isinstance(value, str) and 0 < len(value) <= _VALUE_MAX
+        if isinstance(value, str) and 0 < len(formed(value)) <= _VALUE_MAX
     }
     geography = fields.get("geoData")
     if isinstance(geography, dict) and isinstance(geography.get("countryName"), str):
-        kept["country"] = geography["countryName"]
+        kept["country"] = formed(geography["countryName"])
     owner = kept.get("organizationId") or kept.get("homeDomain")
     if owner:
         kept.setdefault(ORGANISATION, owner)

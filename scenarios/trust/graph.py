@@ -5,11 +5,14 @@ from dataclasses import dataclass, replace
 from difflib import get_close_matches
 
 from tclearn.consensus.quorums.analysis import Fbas
-from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.text import alike, folded, formed, listed
 
 from ..errors import shown
 from .errors import TrustError
+
+_EXAMPLES_MAX = 3
 
 ORGANISATION = "organisation"
 """The attribute that says who runs a node."""
@@ -53,12 +56,12 @@ class TrustGraph:
         }
 
     def find(self, names: Collection[str]) -> frozenset[NodeId]:
-        """The nodes of these identities, names or organisations.
+        """The nodes of these identities, names or organisations; commas separate several.
 
         Raises:
             TrustError: When one of them is nobody here.
         """
-        return frozenset(node for name in names for node in self._find(name))
+        return frozenset(node for name in names for node in self._find(formed(name)))
 
     def _find(self, name: str) -> frozenset[NodeId]:
         if name in self.quorum_sets:
@@ -70,6 +73,8 @@ class TrustGraph:
         )
         if found:
             return found
+        if "," in name or not name:  # tried last: "Blockdaemon, Inc." is one name
+            return self.find([part for part in name.split(",") if part.strip()])
         known = {str(each.node) for each in self.members} | {each.name for each in self.members}
         known |= {each.attributes.get(ORGANISATION, each.name) for each in self.members}
         near = get_close_matches(name, sorted(known), n=3)
@@ -93,6 +98,32 @@ class TrustGraph:
         return {
             each.node: each.attributes.get(attribute, names[each.node]) for each in self.members
         }
+
+    def remarks(self, groups: Mapping[NodeId, str] | None = None) -> list[str]:
+        """Point out names that may be typing errors, which would change the analysis."""
+        found = []
+        distinct = {id(each): each for each in self.quorum_sets.values() if each is not None}
+        named = {node for each in distinct.values() for node in nodes_of(each)}
+        if unknown := sorted(named - self.quorum_sets.keys()):
+            first = ", ".join(map(self._with_near_name, unknown[:_EXAMPLES_MAX]))
+            found.append(
+                f"Validators that are not nodes of the file count as failed ({len(unknown)}): "
+                f"{first}{', …' if len(unknown) > _EXAMPLES_MAX else '.'}"
+            )
+        owners = [each.attributes.get(ORGANISATION, "") for each in self.members]
+        found += [
+            f"{listed(names)} differ in spelling only, and count as {len(names)} groups."
+            for names in alike(owners if groups is None else groups.values())
+        ]
+        return found
+
+    def _with_near_name(self, validator: str) -> str:
+        known = {
+            folded(name): each.node for each in self.members for name in (each.name, each.node)
+        }
+        near = get_close_matches(folded(validator), known, n=1, cutoff=0.75)
+        advice = f" (did you mean '{shown(known[near[0]])}'?)" if near else ""
+        return f"'{shown(validator)}'{advice}"
 
     def with_organisations(self, owners: Mapping[NodeId, str]) -> "TrustGraph":
         """The same graph, with the organisations of another file."""

@@ -10,6 +10,7 @@ from tclearn.consensus.quorums.analysis import (
     Deadline,
 )
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.text import formed
 
 from ..errors import ScenarioError
 from ..scenario.load import library, load
@@ -35,16 +36,16 @@ _MERGE_BY: Final = {"org": ORGANISATION, "organization": ORGANISATION}
 def graph_of(source: str) -> TrustGraph:
     """From a scenario of the library, a scenario file, or a file of nodes."""
     path = Path(source)
-    if path.suffix in _YAML_SUFFIXES or any(each.name == source for each in library()):
+    if path.suffix.lower() in _YAML_SUFFIXES or any(each.name == source for each in library()):
         return scenario_trust(load(source))
-    if path.suffix == ".json" or path.exists():
+    if path.suffix.lower() == ".json" or path.exists():
         return read_trust_file(path)
     return scenario_trust(load(source))  # which says what there is
 
 
 def attribute_named(word: str) -> str:
     """Return the node attribute that a word stands for."""
-    return _MERGE_BY.get(word.lower(), word)
+    return _MERGE_BY.get(formed(word).lower(), formed(word))
 
 
 def members_of(source: str | None, organisations: str | None) -> Mapping[str, Sequence[NodeId]]:
@@ -69,11 +70,11 @@ def members_of(source: str | None, organisations: str | None) -> Mapping[str, Se
 
 
 def _sizes(text: str) -> list[int]:
-    if not re.fullmatch(r"[1-9][0-9]{0,3}(,[1-9][0-9]{0,3})*", text):
+    if not re.fullmatch(r"[1-9][0-9]{0,3}(( *[,;] *| +)[1-9][0-9]{0,3})*,?", formed(text)):
         raise TrustError(
             f"--organisations: expected how many hospitals each has, such as 3,3,2, found '{text}'"
         )
-    return [int(each) for each in text.split(",")]
+    return [int(each) for each in re.findall("[0-9]+", formed(text))]
 
 
 def probability(text: str) -> float:

@@ -20,7 +20,7 @@ from ..reports.page_parts import Page, Section, Verdict
 from ..reports.trust_player import NODES_MAX, TrustPart
 from ..text.parts import Role
 from .graph import ORGANISATION, TrustNode
-from .report import Report
+from .report import QuorumAnalysis
 from .words import sentences
 
 LINES_MAX: Final = 20_000
@@ -36,7 +36,7 @@ _KINDS: Final[tuple[tuple[str, Role, Symbol], ...]] = (
 """How a node is drawn: the first that holds."""
 
 
-def picture(report: Report) -> str:
+def picture(report: QuorumAnalysis) -> str:
     """Draw a report, as a page.
 
     Raises:
@@ -70,7 +70,7 @@ def picture(report: Report) -> str:
     )
 
 
-def _played(report: Report) -> Section | None:
+def _played(report: QuorumAnalysis) -> Section | None:
     """The nodes of the core, to let them fail and lie; None where there are none, or too many."""
     core = {each.node: each.attributes for each in report.graph.members if each.node in report.core}
     if not 1 <= len(core) <= NODES_MAX:
@@ -95,7 +95,7 @@ def _played(report: Report) -> Section | None:
     return Section("try", "Who fails, who lies?", words, (part,))
 
 
-def _verdict(report: Report) -> Verdict:
+def _verdict(report: QuorumAnalysis) -> Verdict:
     match report.intersection:
         case True:
             return Verdict(
@@ -115,7 +115,7 @@ def _size(found: Minimum) -> str:
     return "undecided" if found.members is None else str(len(found.members))
 
 
-def _graph(report: Report) -> Graph:
+def _graph(report: QuorumAnalysis) -> Graph:
     names = report.graph.names()
     members = {each.node: each for each in report.graph.members}
     places = dict(_places(report))
@@ -127,7 +127,7 @@ def _graph(report: Report) -> Graph:
     return Graph("trust", "", "", points, tuple(_edges(report, number))[:LINES_MAX])
 
 
-def _kind(report: Report, node: NodeId) -> int:
+def _kind(report: QuorumAnalysis, node: NodeId) -> int:
     sets = (
         report.splitting.members or frozenset(),
         report.blocking.members or frozenset(),
@@ -137,7 +137,7 @@ def _kind(report: Report, node: NodeId) -> int:
     return next((number for number, nodes in enumerate(sets) if node in nodes), len(sets))
 
 
-def _places(report: Report) -> Iterator[tuple[NodeId, tuple[float, float]]]:
+def _places(report: QuorumAnalysis) -> Iterator[tuple[NodeId, tuple[float, float]]]:
     """Three rings; on each, organisation after organisation."""
     rings: list[list[TrustNode]] = [[], [], []]
     for each in report.graph.members:
@@ -150,7 +150,7 @@ def _places(report: Report) -> Iterator[tuple[NodeId, tuple[float, float]]]:
             yield each.node, (radius * cos(angle), radius * sin(angle))
 
 
-def _edges(report: Report, number: dict[NodeId, int]) -> Iterator[tuple[int, int]]:
+def _edges(report: QuorumAnalysis, number: dict[NodeId, int]) -> Iterator[tuple[int, int]]:
     for each in sorted(report.graph.members, key=lambda each: each.node not in report.core):
         quorum_set = report.graph.quorum_sets[each.node]
         for other in dict.fromkeys(nodes_of(quorum_set)) if quorum_set else ():

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.text import formed
 
 from ..errors import shown
 from .errors import TrustError
@@ -99,7 +100,9 @@ class NamedSetReader:
     """Quorum sets that name each other, as python-fbas writes them."""
 
     def __init__(self, sets: Mapping[str, Any], place: str) -> None:
-        self._sets = sets
+        self._sets = {formed(name): each for name, each in sets.items()}
+        if len(self._sets) < len(sets):
+            raise TrustError(f"{place}: two names differ only in spaces or the form of an accent")
         self._place = place
         self._known: dict[str, tuple[QuorumSet, int]] = {}
 
@@ -144,6 +147,8 @@ class NamedSetReader:
 
 def _threshold(fields: Mapping[str, Any], key: str, place: str) -> int:
     found = fields.get(key)
+    if isinstance(found, float) and found.is_integer():  # 2.0 is 2 in JSON
+        found = int(found)
     if isinstance(found, bool) or not isinstance(found, int) or found < 0:
         raise TrustError(
             f"{place}.{key}: expected a whole number from 0, found {_described(found)}"
@@ -179,11 +184,11 @@ def expect_name(value: object, place: str) -> NodeId:
     Raises:
         TrustError: When it is something else.
     """
-    if not isinstance(value, str) or not 1 <= len(value) <= NAME_MAX:
+    if not isinstance(value, str) or not 1 <= len(formed(value)) <= NAME_MAX:
         raise TrustError(
             f"{place}: expected a text of 1 to {NAME_MAX} characters, found {_described(value)}"
         )
-    return NodeId(value)
+    return NodeId(formed(value))
 
 
 def _described(value: object) -> str:

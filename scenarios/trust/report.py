@@ -47,7 +47,7 @@ QUESTION_COUNT = 9
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class QuorumAnalysis:
     """The answers."""
 
     graph: TrustGraph
@@ -110,7 +110,7 @@ def analyse(
     deadline: NewDeadline,
     failed: frozenset[NodeId] = frozenset(),
     groups: Mapping[NodeId, str] | None = None,
-) -> Report:
+) -> QuorumAnalysis:
     """Ask everything about a trust graph.
 
     Args:
@@ -122,7 +122,7 @@ def analyse(
     fbas = _without(graph.fbas(), failed)
     able, kept = satisfiable(fbas), core(fbas)
     intersection, disjoint = _intersection(kept, deadline())
-    return Report(
+    return QuorumAnalysis(
         graph,
         failed,
         able.members,
@@ -142,7 +142,7 @@ def analyse(
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class QuorumAnswer:
     """The answer to one question."""
 
     question: Question
@@ -174,12 +174,12 @@ def ask(
     question: Question,
     deadline: Deadline,
     failed: frozenset[NodeId] = frozenset(),
-) -> Answer:
+) -> QuorumAnswer:
     """Ask one question about a trust graph; the arguments are those of `analyse`."""
     kept = core(_without(graph.fbas(), failed))
     if question == "intersection":
-        return Answer(question, kept.members, *_intersection(kept, deadline))
-    return Answer(question, kept.members, smallest=_SEARCHES[question](kept, deadline))
+        return QuorumAnswer(question, kept.members, *_intersection(kept, deadline))
+    return QuorumAnswer(question, kept.members, smallest=_SEARCHES[question](kept, deadline))
 
 
 def _without(fbas: Fbas, failed: frozenset[NodeId]) -> Fbas:

@@ -1,6 +1,6 @@
-"""Proposes quorum sets that meet a wish, with the proof that they do, or that none can.
+"""Proposes quorum sets that meet requirements, with a proof that they do or that none can.
 
-The wish: any so many hospitals (or organisations) may fail, and any so many may lie together. For n
+Requirements say how many hospitals (or organisations) may fail, and how many may lie. For n
 hospitals of which L may fail and C may lie, n > 2L + C is necessary, whatever the quorum sets (if L
 is at least 1): take a minimal quorum Q that is left when some L fail, so that it has at most n - L
 members, and let L of its own members fail. The quorum that is then left shares at most n - 2L with
@@ -34,8 +34,8 @@ NO_LIMIT: Final = 10**9
 
 
 @dataclass(frozen=True, slots=True)
-class Wish:
-    """What must be borne."""
+class Requirements:
+    """The faults that quorum sets must tolerate."""
 
     failing: int = 0
     """Hospitals that may fail together, any of them, and the others go on."""
@@ -48,8 +48,8 @@ class Wish:
 
 
 @dataclass(frozen=True, slots=True)
-class Proposal:
-    """Quorum sets, the same for everybody, and what they bear."""
+class QuorumDesign:
+    """Quorum sets, the same for everybody, and the faults they tolerate."""
 
     quorum_set: QuorumSet
     """What every hospital declares."""
@@ -68,13 +68,13 @@ class Proposal:
     searched: bool = False
     """Whether a search found the same numbers."""
 
-    def meets(self, wish: Wish) -> bool:
-        """Whether it bears what must be borne."""
+    def meets(self, required: Requirements) -> bool:
+        """Whether it tolerates the required faults."""
         return (
-            self.blocking > wish.failing
-            and self.blocking_groups > wish.failing_groups
-            and _number(self.splitting) > wish.lying
-            and _number(self.splitting_groups) > wish.lying_groups
+            self.blocking > required.failing
+            and self.blocking_groups > required.failing_groups
+            and _number(self.splitting) > required.lying
+            and _number(self.splitting_groups) > required.lying_groups
         )
 
 
@@ -82,33 +82,33 @@ class Proposal:
 class Suggestion:
     """What came of it: a proposal, or why there is none."""
 
-    proposal: Proposal | None
+    proposal: QuorumDesign | None
     """The proposal with the most in reserve."""
     impossible: str | None
-    """The proof that no quorum sets meet the wish; None where there is no such proof."""
+    """The proof that no quorum sets meet the requirements; None where there is no such proof."""
 
 
 def suggest(
-    groups: Mapping[str, Sequence[NodeId]], wish: Wish, deadline: Deadline = never
+    groups: Mapping[str, Sequence[NodeId]], required: Requirements, deadline: Deadline = never
 ) -> Suggestion:
     """Look for quorum sets.
 
     Args:
         groups: The hospitals of each organisation.
-        wish: What must be borne.
+        required: The faults that quorum sets must tolerate.
         deadline: When to stop searching for a smaller set than the closed forms say; only the
             confirmation depends on it.
     """
     count = sum(map(len, groups.values()))
-    impossible = _refuted(count, wish.failing, wish.lying, "hospitals") or _refuted(
-        len(groups), wish.failing_groups, wish.lying_groups, "organisations"
+    impossible = _refuted(count, required.failing, required.lying, "hospitals") or _refuted(
+        len(groups), required.failing_groups, required.lying_groups, "organisations"
     )
     if impossible is not None:
         return Suggestion(None, impossible)
-    fitting = [each for each in _proposals(groups) if each.meets(wish)]
+    fitting = [each for each in _proposals(groups) if each.meets(required)]
     if not fitting:
         return Suggestion(None, None)
-    best = max(fitting, key=lambda each: _reserve(each, wish))
+    best = max(fitting, key=lambda each: _reserve(each, required))
     return Suggestion(replace(best, searched=_confirmed(groups, best, deadline)), None)
 
 
@@ -125,7 +125,7 @@ def _refuted(count: int, failing: int, lying: int, what: str) -> str | None:
     return None
 
 
-def _proposals(groups: Mapping[str, Sequence[NodeId]]) -> Iterator[Proposal]:
+def _proposals(groups: Mapping[str, Sequence[NodeId]]) -> Iterator[QuorumDesign]:
     """Every threshold of both forms."""
     sizes = [len(nodes) for nodes in groups.values()]
     everybody = tuple(node for nodes in groups.values() for node in nodes)
@@ -141,10 +141,10 @@ def _proposals(groups: Mapping[str, Sequence[NodeId]]) -> Iterator[Proposal]:
             yield _two_levels(threshold, inner)
 
 
-def _one_level(threshold: int, everybody: tuple[NodeId, ...], sizes: Sequence[int]) -> Proposal:
+def _one_level(threshold: int, everybody: tuple[NodeId, ...], sizes: Sequence[int]) -> QuorumDesign:
     """So many of all hospitals: organisations count by their hospitals, the largest first."""
     form = flat(threshold, len(everybody))
-    return Proposal(
+    return QuorumDesign(
         quorum_set=QuorumSet(threshold, everybody),
         form=f"{threshold} of {len(everybody)} hospitals: {_in_words(form)}",
         quorum=form.quorum,
@@ -161,7 +161,7 @@ def _fewest(sizes: Sequence[int], count: int) -> int:
     return next(number for number, total in enumerate(totals) if total >= count)
 
 
-def _two_levels(threshold: int, inner: tuple[QuorumSet, ...]) -> Proposal:
+def _two_levels(threshold: int, inner: tuple[QuorumSet, ...]) -> QuorumDesign:
     """So many organisations, and so many hospitals in each.
 
     Two quorums share `2 * threshold - n` organisations at least. Those must lie, unless their own
@@ -171,7 +171,7 @@ def _two_levels(threshold: int, inner: tuple[QuorumSet, ...]) -> Proposal:
     form = common_form(quorum_set)
     divided = sum(2 * each.threshold <= each.entry_count for each in inner)
     shared = max(0, 2 * threshold - len(inner) - divided)
-    return Proposal(
+    return QuorumDesign(
         quorum_set=quorum_set,
         form=f"{_organisations(threshold, inner)}: {_in_words(form)}",
         quorum=form.quorum,
@@ -196,7 +196,7 @@ def _in_words(form: ClosedForm) -> str:
 
 
 def _confirmed(
-    groups: Mapping[str, Sequence[NodeId]], proposal: Proposal, deadline: Deadline
+    groups: Mapping[str, Sequence[NodeId]], proposal: QuorumDesign, deadline: Deadline
 ) -> bool:
     """Whether a search that knows no closed form came to the same numbers in time."""
     owners = {node: name for name, nodes in groups.items() for node in nodes}
@@ -217,13 +217,13 @@ def _confirmed(
     return numbers == expected
 
 
-def _reserve(proposal: Proposal, wish: Wish) -> tuple[int, int, int]:
+def _reserve(proposal: QuorumDesign, required: Requirements) -> tuple[int, int, int]:
     """How much more it bears than was wished: the scarcest first, then all, then small quorums."""
     wishes = (
-        (proposal.blocking, wish.failing),
-        (min(_number(proposal.splitting), proposal.quorum), wish.lying),
-        (proposal.blocking_groups, wish.failing_groups),
-        (min(_number(proposal.splitting_groups), proposal.quorum), wish.lying_groups),
+        (proposal.blocking, required.failing),
+        (min(_number(proposal.splitting), proposal.quorum), required.lying),
+        (proposal.blocking_groups, required.failing_groups),
+        (min(_number(proposal.splitting_groups), proposal.quorum), required.lying_groups),
     )
     spare = [bears - wished for bears, wished in wishes if wished] or [proposal.blocking]
     return min(spare), sum(spare), -proposal.quorum

@@ -8,7 +8,7 @@ from typing import Any, Final
 from tclearn.consensus.quorums.analysis import Family, Minimum
 from tclearn.crypto.keys.identity import NodeId, natural
 
-from .report import Answer, Report
+from .report import QuorumAnalysis, QuorumAnswer
 
 SETS_MAX: Final = 5
 """Sets of a family that are listed in words; ``--json`` has all, in orbits."""
@@ -25,10 +25,10 @@ Names = Mapping[NodeId, str]
 """What people call each node."""
 
 
-def sentences(report: Report) -> list[str]:
+def sentences(report: QuorumAnalysis) -> list[str]:
     """The report as a person reads it, one paragraph an entry."""
     names = report.graph.names()
-    lines = [_size(report)]
+    lines = [_size(report), *report.graph.remarks(report.groups)]
     if report.failed:
         lines.append(f"Taken as failed: {_list(report.failed, names)}.")
     if not report.has_quorum:
@@ -54,7 +54,7 @@ def sentences(report: Report) -> list[str]:
     return lines
 
 
-def answered(answer: Answer, names: Names) -> str:
+def answered(answer: QuorumAnswer, names: Names) -> str:
     """The answer to one question as a person reads it."""
     if not answer.core:
         return _NO_QUORUM
@@ -65,7 +65,7 @@ def answered(answer: Answer, names: Names) -> str:
     return _smallest(answer.smallest, len(answer.core), names, _DEEDS[answer.question])
 
 
-def answer_json(answer: Answer) -> dict[str, Any]:
+def answer_json(answer: QuorumAnswer) -> dict[str, Any]:
     """The answer to one question as JSON values, under the names of the whole report."""
     found: dict[str, Any] = {"question": answer.question, "core": sorted(answer.core)}
     if answer.smallest is not None:
@@ -79,11 +79,12 @@ def answer_json(answer: Answer) -> dict[str, Any]:
     }
 
 
-def as_json(report: Report) -> dict[str, Any]:
+def as_json(report: QuorumAnalysis) -> dict[str, Any]:
     """The report as JSON values; sets of nodes are lists of identities."""
     found: dict[str, Any] = {
         "source": report.graph.source,
         "nodes": len(report.graph.members),
+        "remarks": report.graph.remarks(report.groups),
         "failed": sorted(report.failed),
         "satisfiable": sorted(report.satisfiable),
         "core": sorted(report.core),
@@ -115,14 +116,14 @@ def as_json(report: Report) -> dict[str, Any]:
     return found
 
 
-def _size(report: Report) -> str:
+def _size(report: QuorumAnalysis) -> str:
     return (
         f"{report.graph.source}: {_nodes(len(report.graph.members))},"
         f" {len(report.satisfiable)} of them in some quorum, {len(report.core)} in the core."
     )
 
 
-def _intersection(report: Report | Answer, names: Names) -> str:
+def _intersection(report: QuorumAnalysis | QuorumAnswer, names: Names) -> str:
     if report.disjoint is not None:
         first, second = report.disjoint
         return (
@@ -162,7 +163,7 @@ def _minimum(begin: str, found: Minimum, count: int, names: Names) -> str:
     )
 
 
-def _top_tier(report: Report, names: Names) -> str:
+def _top_tier(report: QuorumAnalysis, names: Names) -> str:
     least = "" if report.quorums.complete else "at least "
     tier = report.top_tier
     return f"The top tier has {least}{_nodes(len(tier))}: {_list(tier, names)}."
@@ -184,7 +185,7 @@ def _family(title: str, family: Family, names: Names) -> str:
     return "\n".join(lines)
 
 
-def _merged(report: Report) -> list[str]:
+def _merged(report: QuorumAnalysis) -> list[str]:
     found = report.merged
     if found is None:
         return []

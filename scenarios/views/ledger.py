@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.crypto.keys.identity import natural
+from tclearn.fl.text import spreadsheet_cell
 from tclearn.ledger.audit.lone_record import ProvenRecord
 from tclearn.ledger.audit.subject import BLOBS_FOLDER
 from tclearn.ledger.format.block import Block, core_value
@@ -81,7 +82,7 @@ def csv_lines(replica: Path) -> Iterator[str]:
         writer = csv.DictWriter(text, list(row), lineterminator="\n")
         if height == 0:
             writer.writeheader()
-        writer.writerow(row)
+        writer.writerow({name: spreadsheet_cell(cell) for name, cell in row.items()})
         yield text.getvalue()
 
 

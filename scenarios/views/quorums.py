@@ -12,8 +12,8 @@ from ..text.parts import Output
 from ..text.words import plural
 from ..trust.chances import chance_sentence, chances_of
 from ..trust.graph import TrustGraph
-from ..trust.report import Answer, Report
-from ..trust.suggest import Proposal, Suggestion
+from ..trust.report import QuorumAnalysis, QuorumAnswer
+from ..trust.suggest import QuorumDesign, Suggestion
 from ..trust.words import answer_json, answered, sentences
 from ..trust.words import as_json as report_json
 
@@ -36,7 +36,7 @@ _SOURCE: Final = {
 
 
 def analysis_output(
-    report: Report, probability: float | None = None, written: Sequence[str] = ()
+    report: QuorumAnalysis, probability: float | None = None, written: Sequence[str] = ()
 ) -> Output:
     """Show an analysis; with a failure probability per node, also that of a halt or a split."""
     chances = () if probability is None else chances_of(report, probability)
@@ -47,10 +47,12 @@ def analysis_output(
     return Output([*lines, *written], {**report_json(report), **more}, _status(report))
 
 
-def answer_output(answer: Answer, graph: TrustGraph) -> Output:
+def answer_output(answer: QuorumAnswer, graph: TrustGraph) -> Output:
     """Show the answer to a single question."""
     status = SPLIT if answer.bad else INTERSECTS if answer.settled else UNDECIDED
-    return Output(answered(answer, graph.names()).split("\n"), answer_json(answer), status)
+    remarks = graph.remarks()
+    lines = [*answered(answer, graph.names()).split("\n"), *remarks]
+    return Output(lines, answer_json(answer) | {"remarks": remarks}, status)
 
 
 def suggestion_output(found: Suggestion, *, organised: bool) -> Output:
@@ -59,7 +61,7 @@ def suggestion_output(found: Suggestion, *, organised: bool) -> Output:
     return Output(_suggestion_lines(found, organised=organised), _suggestion_json(found), status)
 
 
-def _status(report: Report) -> int:
+def _status(report: QuorumAnalysis) -> int:
     if not report.has_quorum or report.disjoint is not None:
         return SPLIT
     return INTERSECTS if report.complete else UNDECIDED
@@ -81,7 +83,7 @@ def _suggestion_lines(found: Suggestion, *, organised: bool) -> list[str]:
     ]
 
 
-def _borne(proposal: Proposal, *, organised: bool) -> str:
+def _borne(proposal: QuorumDesign, *, organised: bool) -> str:
     blocking = proposal.blocking_groups if organised else None
     splitting = proposal.splitting_groups if organised else None
     halt = f"{_who(proposal.blocking, blocking)} can halt the rest by failing"

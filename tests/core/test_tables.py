@@ -1,5 +1,6 @@
 """Tables as people, programs and spreadsheets save them: read right, or refused by the cause."""
 
+import io
 import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -319,3 +320,103 @@ def test_the_quick_way_reads_what_the_module_csv_reads(
     assert [quick.place(row) for row in range(len(quick))] == [
         plain.place(row) for row in range(len(plain))
     ]
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        FULL + "Total (n=40),all,any,1980,2800,20\n",
+        FULL.replace("outcome\n", "outcome\n-,-,-,years,10^3 g,-\n"),
+        FULL.replace("age,weight,outcome\n", "Measured,,outcome\n,,,age,weight,\n"),
+        "patient_id,site,ward,Measured,,Known\n" + FULL.replace("patient_id,site,ward", ",,"),
+        "outcome,1 means died\n" + FULL,
+        "".join(f"{n % 7 if n else ''},{line}\n" for n, line in enumerate(lines())),
+        "".join(f"{n or 'index'},{line}\n" for n, line in enumerate(lines())),
+        "".join(f"{line},{'' if n else 'Unnamed: 6'}\n" for n, line in enumerate(lines())),
+        FULL.replace("50.5", "\uff15\uff10\uff0e\uff15"),
+    ],
+    ids=range(9),
+)
+@pytest.mark.parametrize("suffix", [".csv", ".xlsx"])
+def test_layouts_of_spreadsheets(tmp_path, clean, content, suffix):
+    if suffix == ".xlsx":
+        book, file = openpyxl.Workbook(), io.BytesIO()
+        for line in content.splitlines():
+            book.active.append([int(x) if x.isdigit() else x or None for x in line.split(",")])
+        book.save(file)
+        content = file.getvalue()
+    assert same(read(tmp_path, content, f"x{suffix}"), clean)
+
+
+def test_rows_of_data_are_not_taken_for_units_or_totals(tmp_path):
+    rows = ["Good,<1,>9,no", *(f"Average,{n},{n},{('no', 'yes')[n % 2]}" for n in range(30))]
+    said = ONE | {"categories": ("health",), "limits": ("a", "b"), "missing": ("",)}
+    assert len(read(tmp_path, ["health,a,b,outcome", *rows, "Average,,3,no"], **said)) == 32
+    pd.DataFrame({"a": [1, 0] * 12, "outcome": [1, 0] * 12}).to_excel(
+        tmp_path / "x.xlsx", index=False
+    )
+    assert len(read_files({"": tmp_path / "x.xlsx"}, TableSpec("outcome"))) == 24
+
+
+def test_a_repeated_index_and_null_text_in_parquet(tmp_path):
+    part = pd.DataFrame({"crp": ["1.5", None] * 6, "outcome": [0, 1] * 6})
+    pd.concat([part, part]).to_parquet(tmp_path / "x.parquet")
+    dataset = read_files({"": tmp_path / "x.parquet"}, TableSpec("outcome", missing=("",)))
+    np.testing.assert_array_equal(dataset.measurements[:2], [[1.5], [np.nan]])
+
+
+@pytest.mark.parametrize(
+    ("cells", "cause"),
+    [
+        (("(0.7)", "(1.2)", "3"), "write a negative one as -0.7"),
+        (("1/2/24", "3/2/24"), "looks like a date"),
+        (("14 Feb 2024", "n/a"), "is a date"),
+        (("24.1 kg/m2", "30.2 kg/m2"), "units: {marker: 'kg/m2'}"),
+    ],
+)
+def test_a_measurement_is_never_advised_to_be_categories(tmp_path, cells, cause):
+    with pytest.raises(DataError, match=re.escape(cause)):
+        read(tmp_path, column(cells), **ONE)
+
+
+def test_outcomes_in_several_forms(tmp_path):
+    def outcomes(*texts, **said):
+        rows = [f"{n},{n % 4 // 2},{texts[n % 4]}" for n in range(24)]
+        found = read(tmp_path, ["x,site,outcome", *rows], **ONE | {"site": "site"} | said)
+        return found.labels[:4].tolist()
+
+    assert outcomes("+", "-", "+", "-") == [0, 1, 0, 1]
+    declared = {"positive": ("yes", "1"), "negative": ("no", "0")}
+    assert outcomes("no", "yes", "0", "1", **declared) == [0, 1, 0, 1]
+    with pytest.raises(DataError, match=r"'-1' \(6 rows\)"):
+        outcomes("-1", "0", "1", "1", positive=("1",))
+
+
+def test_an_unclosed_quote_does_not_swallow_the_rows_below(tmp_path):
+    with pytest.raises(DataError, match="correct the quotes"):
+        read(tmp_path, FULL.replace("80.5,0", '80.5,"0'))
+
+
+def test_utf8_is_recognised_although_another_site_needs_an_encoding(tmp_path, clean):
+    assert same(read(tmp_path, FULL, encoding="cp1252"), clean)
+
+
+@settings(max_examples=80, deadline=None, derandomize=True)
+@given(
+    st.lists(
+        st.tuples(
+            st.integers(0, len(FULL)), st.sampled_from([*'\n,;"<-\0é', "", "NA", "1e999", "Total"])
+        ),
+        max_size=4,
+    )
+)
+def test_a_damaged_table_is_read_or_refused(tmp_path_factory, damage):
+    text = FULL
+    for at, inserted in damage:
+        text = text[:at] + inserted + text[at + 2 :]
+    try:
+        dataset = read(tmp_path_factory.getbasetemp(), text)
+    except DataError:
+        return
+    assert len(dataset) >= len(ROWS) - len(damage)
+    assert np.isfinite(dataset.measurements).all()

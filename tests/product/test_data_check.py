@@ -199,3 +199,31 @@ def test_a_scenario_without_the_later_keys_has_the_digest_that_it_had() -> None:
 
     # As a3abdcc has them.
     assert scenario_digest(load("quickstart", ["proof=none"])).hex()[:16] == "b5994344f7a2b857"
+
+
+def test_roles_are_found_in_a_wide_table_with_misleading_names():
+    frame = pd.DataFrame(CHANCE.normal(size=(COUNT, 20))).add_prefix("x")
+    frame["patient_age"] = CHANCE.integers(20, 90, COUNT)
+    frame["hospital_days"] = CHANCE.integers(1, 4, COUNT)
+    frame["Hôpital"] = ["a", "b"] * (COUNT // 2)
+    frame["died"] = ["yes", "1", "no", "0"] * (COUNT // 4)
+    frame["nothing"] = np.nan
+    seen = tclearn.check(frame)
+    roles = seen.columns["role"]
+    expected = {"Hôpital": "site", "died": "outcome", "nothing": "dropped"}
+    assert dict(roles[roles != "feature"]) == expected
+    assert "died: a writes 'yes', 'no', and the others write '0', '1'" in seen.remarks
+
+
+def test_the_call_proposed_for_an_untidy_frame_runs(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    frame = clinics()
+    frame["mixed"] = [1.5, "n/a", 2] * (COUNT // 3)
+    frame["band"] = pd.cut(frame["stage"], 2)
+    frame["=risk"] = ["=1+1", "@home", "-3"] * (COUNT // 3)
+    call = tclearn.check(frame).scenario.replace("settings=[", "settings=['rounds=1', ")
+    model = eval(call, {"tclearn": tclearn, "frame": frame}).model()  # noqa: S307 (our own text)
+    assert model.categories.keys() == {"ward", "smoker", "band", "=risk"}
+    assert model.categories["=risk"].keys() == {"=1+1", "@home", "-3"}
+    assert set(pd.read_csv("runs/mine.csv")["'=risk"]) == {"'=1+1", "'@home", "-3"}
+    assert model(model.tensor(frame)).isfinite().all()

@@ -14,8 +14,9 @@ from tclearn.ledger.format.checkpoint import format_note
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER
 from tclearn.scenarios.errors import ScenarioError
+from tclearn.scenarios.scenario.delay_files import read_delays
 from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.scenario.network_files import read_delays, read_graph
+from tclearn.scenarios.scenario.network_files import read_graph
 from tests.core.forge import Forge, model_bytes
 from tests.corpus.attacks import H1, H2, cosigned, head, put_blob
 from tests.limits import limited

@@ -12,7 +12,7 @@ from tclearn.consensus.quorums.analysis import (
 )
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.trust.suggest import Wish, _confirmed, _proposals, suggest
+from tclearn.scenarios.trust.suggest import Requirements, _confirmed, _proposals, suggest
 
 
 def coalition(*sizes: int) -> dict[str, list[NodeId]]:
@@ -26,7 +26,7 @@ def coalition(*sizes: int) -> dict[str, list[NodeId]]:
 def test_a_proposal_bears_what_was_wished(sizes: tuple[int, ...]) -> None:
     groups, count = coalition(*sizes), sum(sizes)
     for failing, lying in product(range(3), range(4)):
-        found = suggest(groups, Wish(failing, lying))
+        found = suggest(groups, Requirements(failing, lying))
         if count <= 2 * failing + lying and failing:
             assert found.proposal is None
             assert found.impossible is not None
@@ -52,30 +52,32 @@ def test_the_closed_forms_of_all_that_is_tried_are_what_a_search_finds(
 @pytest.mark.parametrize(("faults", "threshold"), [(7, 15), (8, 17), (66, 133)])
 def test_the_textbook_case_is_proposed_for_any_size(faults: int, threshold: int) -> None:
     groups = coalition(*(1,) * (3 * faults + 1))
-    found = suggest(groups, Wish(faults, faults), lambda: True)  # without any time to search
+    found = suggest(
+        groups, Requirements(faults, faults), lambda: True
+    )  # without any time to search
     assert found.proposal is not None
     assert found.proposal.quorum_set.threshold == threshold
     assert (found.proposal.blocking, found.proposal.splitting) == (faults + 1, faults + 1)
     assert not found.proposal.searched
     organisations = coalition(*(2,) * (3 * faults + 1))
-    wish = Wish(failing_groups=faults, lying_groups=faults)
+    wish = Requirements(failing_groups=faults, lying_groups=faults)
     found = suggest(organisations, wish, lambda: True)
     assert found.proposal is not None
     assert found.proposal.splitting_groups == faults + 1
 
 
 def test_organisations_are_borne_as_a_whole() -> None:
-    found = suggest(coalition(3, 3, 3, 3), Wish(failing_groups=1, lying_groups=1))
+    found = suggest(coalition(3, 3, 3, 3), Requirements(failing_groups=1, lying_groups=1))
     assert found.proposal is not None
     assert found.proposal.blocking_groups == 2
     assert found.proposal.splitting_groups == 2
-    refused = suggest(coalition(3, 3, 3), Wish(failing_groups=1, lying_groups=1))
+    refused = suggest(coalition(3, 3, 3), Requirements(failing_groups=1, lying_groups=1))
     assert refused.impossible is not None
     assert "At least 4 organisations are needed." in refused.impossible
 
 
 def test_nobody_is_left_when_all_fail() -> None:
-    found = suggest(coalition(1, 1), Wish(failing=2))
+    found = suggest(coalition(1, 1), Requirements(failing=2))
     assert found.impossible == "2 of 2 hospitals may fail: then nobody is left to go on."
 
 
@@ -93,7 +95,7 @@ def test_what_is_refused_is_impossible_for_all_flat_quorum_sets_of_three() -> No
             bears(Fbas(dict(zip(names, each, strict=True))), failing, lying)
             for each in product(choices, repeat=3)
         )
-        found = suggest(nodes, Wish(failing, lying))
+        found = suggest(nodes, Requirements(failing, lying))
         assert possible is (found.proposal is not None), (failing, lying)
 
 

@@ -13,9 +13,10 @@ from hypothesis import strategies as st
 from tclearn.scenarios.errors import ScenarioError
 from tclearn.scenarios.runtime.network.delays import Sample, draw, mean_us, sampled
 from tclearn.scenarios.runtime.network.topology import Routes, build
+from tclearn.scenarios.scenario.delay_files import read_delays
 from tclearn.scenarios.scenario.load import load, parse, resolved_yaml, scenario_digest
 from tclearn.scenarios.scenario.network import Constant, Lognormal
-from tclearn.scenarios.scenario.network_files import read_delays, read_graph
+from tclearn.scenarios.scenario.network_files import read_graph
 from tclearn.scenarios.scenario.region_presets import PRESETS, region_preset, regions_of
 from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.scenario.streams import stream
@@ -112,19 +113,11 @@ FAULTY: list[tuple["nx.Graph[Any]", str]] = [
         "node 'lieg': unknown hospital 'lieg'; did you mean 'liege'?",
     ),
     (nx.path_graph(HOSPITALS[:2]), "expected a node for each hospital, none is 'liege'"),
-    (
-        nx.Graph([("ghent", "leuven"), ("liege", "liege"), ("ghent", "liege")]),
-        "links 'liege' with itself; remove it",
-    ),
-    (edge(latency=-1.0), "ghent - leuven: latency: expected a delay in milliseconds, found -1.0"),
-    (
-        edge(latency="50 msec"),
-        ("ghent - leuven: latency: expected a unit of duration, found 'msec'; did you mean 'ms'?"),
-    ),
+    (edge(latency=-1.0), "ghent - leuven: latency: expected a delay such as '50 ms', found '-1.0'"),
     (edge(jitter=3.0), "ghent - leuven: jitter: belongs to a latency above zero"),
     (
         edge(loss=2.0),
-        ("ghent - leuven: loss: expected a fraction from 0 to 1, such as 0.05 or 5 %, found 2.0"),
+        ("ghent - leuven: loss: expected a fraction from 0 to 1, such as 0.05 or 5 %, found '2.0'"),
     ),
     (
         edge(bandwidth=20.0),
@@ -134,7 +127,7 @@ FAULTY: list[tuple["nx.Graph[Any]", str]] = [
         ),
     ),
     (edge(bandwidth="0 bit/s"), "ghent - leuven: bandwidth: expected more than zero"),
-    (edge(Latency=3.0), "ghent - leuven: Latency: unknown key; did you mean 'latency'?"),
+    (edge(latancy=3.0), "ghent - leuven: latancy: unknown key; did you mean 'latency'?"),
 ]
 
 
@@ -238,11 +231,11 @@ def test_a_csv_file_may_have_a_heading(tmp_path: Path) -> None:
     ("name", "content", "message"),
     [
         ("a.txt", "", ": expected 1 to 100000 delays, found 0"),
-        ("a.txt", "rtt\n1\n", ":1: expected a duration such as '50 ms', found 'rtt'"),
-        ("a.csv", "1\nrtt\n", ":2: expected a duration such as '50 ms', found 'rtt'"),
-        ("a.csv", "1,2\n", ":1: expected a duration such as '50 ms', found '1,2'"),
-        ("a.csv", "1\n-2\n", ":2: expected a duration such as '50 ms', found '-2'"),
-        ("a.csv", "1e30\n", ":1: expected a delay in milliseconds, found 1e+30"),
+        ("a.txt", "rtt\n", ":1: expected a delay such as '50 ms', found 'rtt'"),
+        ("a.csv", "1\nrtt\n", ":2: expected a delay such as '50 ms', found 'rtt'"),
+        ("a.csv", "1,2\n", ":1: '1,2' may be one number or two; add a heading"),
+        ("a.csv", "1\n-2\n", ":2: expected a delay such as '50 ms', found '-2'"),
+        ("a.csv", "1e30\n", ":1: expected a delay of at most ten years, found '1e30'"),
     ],
 )
 def test_a_line_that_is_no_delay_is_named(

@@ -61,12 +61,7 @@ def test_a_fraction_is_exact_millionths(value: str | float, ppm: int) -> None:
         ("-5 s", "expected a duration such as '50 ms', found '-5 s'"),
         ("-5", "expected a duration such as '50 ms', found '-5'"),
         ("", "expected a duration such as '50 ms', found ''"),
-        ("5  s", "expected a duration such as '50 ms', found '5  s'"),
-        ("1e3 ms", "expected a duration such as '50 ms', found '1e3 ms'"),
-        ("5 s\n", "expected a duration such as '50 ms', found '5 s\\n'"),
         ("\u0665 s", "expected a duration such as '50 ms', found '\u0665 s'"),  # a digit, not ASCII
-        ("5 MS", "expected a unit of duration, found 'MS'; did you mean 'ms'?"),
-        ("5 msec", "expected a unit of duration, found 'msec'; did you mean 'ms'?"),
         ("5 days", "expected a unit of duration, found 'days'; known are us, ms, s, min, h"),
         ("0.5 us", "expected a whole number of microseconds, found '0.5 us'; round it"),
         (
@@ -94,10 +89,6 @@ def test_a_bad_duration_is_refused_with_advice(text: str, message: str) -> None:
     ("text", "message"),
     [
         (
-            "10 Mbps",
-            "expected a unit of bandwidth, found 'Mbps'; did you mean 'Mbit/s'?",
-        ),
-        (
             "7",
             "expected a bandwidth with a unit, found 7; add one of bit/s, kbit/s, Mbit/s, Gbit/s",
         ),
@@ -116,7 +107,6 @@ def test_a_bad_bandwidth_is_refused_with_advice(text: str, message: str) -> None
 @pytest.mark.parametrize(
     ("value", "message"),
     [
-        ("0.05", "expected a fraction from 0 to 1, such as 0.05 or 5 %, found '0.05'"),
         ("101 %", "expected a fraction from 0 to 1, such as 0.05 or 5 %, found '101 %'"),
         ("-1 %", "expected a fraction from 0 to 1, such as 0.05 or 5 %, found '-1 %'"),
         (1.5, "expected a fraction from 0 to 1, such as 0.05 or 5 %, found 1.5"),

@@ -6,6 +6,8 @@ from typing import Annotated, Literal
 
 import typer
 
+from tclearn.fl.text import formed
+
 from ...errors import MisfitError
 from ...text.parts import Facts, Output
 from ..command import command, group
@@ -100,7 +102,8 @@ def mark(
     from ...marks.keys import read_key
     from ...system.files import check_new, write_new
 
-    path = out or file.with_name(f"{file.stem}-{destination}{file.suffix}")
+    destination = formed(destination)
+    path = out or file.with_name(f"{file.stem}-{destination.replace('/', '-')}{file.suffix}")
     check_new(path)
     secret = read_key(key, make=True)
     if learnable:
@@ -110,7 +113,7 @@ def mark(
     write_new({path: marked.content})
     counts = ", ".join(f"{count} of {name}" for name, count in marked.changed.items())
     lines = [
-        f"{path}: for {destination}, and for nobody else",
+        f"{path}: marked for {destination}",
         f"{'images' if is_arrays(file) else 'cells'} changed: {counts}",
     ]
     return Output(lines, {"file": str(path), "for": destination, "changed": dict(marked.changed)})
@@ -143,6 +146,8 @@ def trace(
     from ...marks.keys import read_key
     from ...views.marks import data_trace_output
 
+    # Earlier releases derived the mark from the name as typed, so both spellings are tried.
+    destinations = list(dict.fromkeys((*map(formed, destinations), *destinations)))
     return data_trace_output(
         trace_file(file, read_key(key), destinations, original=original, size=size, decimal=decimal)
     )

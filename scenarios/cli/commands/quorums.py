@@ -106,7 +106,7 @@ def quorums_of(
     if organisations is not None:
         graph = graph.with_organisations(read_organisations(organisations))
     groups = None if merge_by is None else graph.groups(inputs.attribute_named(merge_by))
-    failed = graph.find([name for names in without or () for name in names.split(",") if name])
+    failed = graph.find(without or ())
     if only is not None:
         return answer_output(ask(graph, only, inputs.deadline(limit_us), failed), graph)
     report = analyse(graph, inputs.deadlines(limit_us), failed, groups)
@@ -149,10 +149,10 @@ def quorums_suggest(
     Exit status: 0 proposed, 1 proved impossible, 2 usage or I/O, 3 neither.
     """
     from ...trust.inputs import deadline, members_of, time_limit_us
-    from ...trust.suggest import Wish, suggest
+    from ...trust.suggest import Requirements, suggest
     from ...views.quorums import suggestion_output
 
     groups = members_of(source, organisations)
-    wish = Wish(survive, lying, survive_organisations, lying_organisations)
-    suggestion = suggest(groups, wish, deadline(time_limit_us(limit)))
+    required = Requirements(survive, lying, survive_organisations, lying_organisations)
+    suggestion = suggest(groups, required, deadline(time_limit_us(limit)))
     return suggestion_output(suggestion, organised=max(map(len, groups.values())) > 1)

@@ -16,8 +16,8 @@ from typing import Final, TypeAlias
 import numpy as np
 import numpy.typing as npt
 
+from ...scenario.delay_files import read_delays
 from ...scenario.network import Constant, Empirical, Gamma, Latency, Lognormal, Normal, Uniform
-from ...scenario.network_files import read_delays
 
 _BLOCK_MIN, _BLOCK_MAX = 16, 1024
 """Values are drawn this many at a time, first and at most."""

@@ -88,7 +88,7 @@ def _edges(network: NetworkSection, hospitals: Sequence[str]) -> Sequence[Edge] 
     """Return the listed edges, or those of a file, or None for a named graph."""
     if not isinstance(network.graph, str):
         return network.graph
-    if network.graph.endswith(GRAPH_SUFFIXES):
+    if network.graph.lower().endswith(GRAPH_SUFFIXES):
         return read_graph(Path(network.graph), hospitals)
     return None
 
