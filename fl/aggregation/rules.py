@@ -77,7 +77,7 @@ def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
     """
     if _has_outlier(updates):  # the mean is too far from the result to start there
         centred = updates.to(torch.float64) - median(updates)
-        lengths = centred.norm(dim=1)
+        lengths: torch.Tensor = centred.norm(dim=1)
         weights = 1 / lengths.clamp(min=float(lengths.median()) + 1e-30)
         weights /= weights.sum()
     else:

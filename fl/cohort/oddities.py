@@ -131,6 +131,13 @@ def of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
             yield f"{site} writes {_listed([*own][:3])}, and the others write {theirs}"
 
 
+def missing_codes(column: Measurements) -> list[float]:
+    """Return the numbers of a column that look like codes for a missing value, such as 999."""
+    values, counts = np.unique(column[~np.isnan(column)], return_counts=True)
+    ends = (_sentinel(values, counts, at) for at in (0, -1) if len(values) > 1)
+    return [value for value in ends if value is not None]
+
+
 def _sentinel(values: Measurements, counts: Labels, at: int) -> float | None:
     """Return the least or largest value if it looks like a code for a missing value."""
     value, others = float(values[at]), values[1:] if at == 0 else values[:-1]

@@ -85,5 +85,5 @@ def trace_table(
 
 def _scale(values: Floats) -> Floats:
     """The standard deviation of each column; 1 where it does not vary."""
-    found = np.nanstd(values, 0)
+    found = np.nanstd(np.where(np.isnan(values).all(0), 0, values), 0)  # text has no deviation
     return np.where(found > 0, found, 1.0)

@@ -2,7 +2,7 @@
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import accumulate, zip_longest
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -99,7 +99,8 @@ def _joined(rows: Sequence[Row]) -> tuple[str, ...]:
     if has_numbers != [False, False, True] or len(_filled(rows[0])) < 2:
         return ()
     pairs = list(zip_longest(*(map(name_in, row.cells) for row in rows[:2]), fillvalue=""))
-    groups = accumulate((upper for upper, _ in pairs), lambda left, own: own or left)
+    uppers = [upper for upper, _ in pairs]
+    groups: Iterator[str] = accumulate(uppers, lambda left, own: own or left)  # merged cells
     counts = Counter(lower for _, lower in pairs if lower)
     names = tuple(
         f"{group} {lower}".strip() if counts[lower] > 1 else lower or upper

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tclearn.fl.cohort.arrays import read_arrays
+from tclearn.fl.cohort.oddities import missing_codes
 from tclearn.fl.cohort.sources import read_table
 from tclearn.fl.cohort.spec import TableSpec
 from tclearn.fl.errors import DataError
@@ -181,7 +182,10 @@ def marked_file(
     kept = [formed(name) for name in kept]
     for name in kept:
         cells.table.check(name, "column")
-    return _written(cells, mark_table(cells.values, cells.digits, key, destination), kept)
+    values = cells.values.copy()
+    for column in values.T:  # a shifted 999 would look like a measurement
+        column[np.isin(column, missing_codes(column))] = np.nan
+    return _written(cells, mark_table(values, cells.digits, key, destination), kept)
 
 
 def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:

@@ -91,7 +91,7 @@ def export_model(
     fitted = fitted_in(scenario, run)
     if onnx:
         files[path.with_suffix(".onnx")] = served(scenario, run, file, fitted)
-    described = fitted and preprocessing(fitted)
+    described = preprocessing(fitted) if fitted else None
     _write(files, source, copy_for, node, signer, described)
     if entry is not None:
         entry = register(run, source, entry, node, signer)
@@ -123,7 +123,7 @@ def embed_mark(
     file = to_bytes(embed(found.spec, found.weights, samples, MARKING, secret, bits))
     signer = voting_key(scenario, node)
     fitted = fitted_in(scenario, run)
-    _write({path: file}, source, None, node, signer, fitted and preprocessing(fitted))
+    _write({path: file}, source, None, node, signer, preprocessing(fitted) if fitted else None)
     return register(
         run,
         source,

@@ -61,7 +61,8 @@ def check_of_scenario(scenario: Scenario) -> DataCheck:
     data = scenario.data
     dataset, tables, spec = read_described(data)
     by_site = data.partition == BY_SITE and data.wards == 1
-    names = dict(zip(dataset.site_names, scenario.hospitals, strict=False)) if by_site else {}
+    hospitals = scenario.hospitals if by_site else ()
+    names: dict[str, str] = dict(zip(dataset.site_names, hospitals, strict=False))
     with suppress(ScenarioError):  # as in `division_of`: hospitals named after sites get these
         own = dict(zip(dataset.site_names, hospitals_of(dataset.site_names, 1), strict=True))
         names = own if set(own.values()) == set(names.values()) else names

@@ -197,33 +197,7 @@ def test_a_file_is_found_by_its_name_however_that_is_stored(
 def test_a_scenario_without_the_later_keys_has_the_digest_that_it_had() -> None:
     from tclearn.scenarios.scenario.load import scenario_digest
 
-    quickstart_of_a3abdcc = """
-scenario: quickstart
-description: Five hospitals learn in turn; one poisons from round 4 and is refused.
-seed: 42
-rounds: 10
-hospitals: 5
-protocol:
-  name: scp              # federated Byzantine agreement: each hospital declares whom it trusts,
-  rule: two-thirds       # here more than two thirds of all
-data:
-  source: breast-cancer  # 569 patients of the Wisconsin diagnostic data, split over the hospitals
-  partition: iid
-model: {kind: mlp, hidden: [16]}
-training:
-  scheme: sequential     # the model travels: the leader of a round trains it on its own patients
-  epochs: 5
-  batch_size: 16
-  learning_rate: 0.1
-validation:
-  epsilon_global: 3 %    # what a candidate may lose on G, the set that all hospitals know
-  epsilon_local: 20 %    # what it may lose on L, a hospital's own few patients
-network:
-  latency: {distribution: lognormal, mean: 40 ms, deviation: 10 ms}
-  bandwidth: 100 Mbit/s
-faults:
-  - {kind: poison, hospital: hospital-5, attack: sign-flip, from_round: 4, factor: 20}
-"""
+    # As a3abdcc has them.
     assert scenario_digest(load("quickstart", ["proof=none"])).hex()[:16] == "b5994344f7a2b857"
 
 
