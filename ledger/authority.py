@@ -44,7 +44,7 @@ from .state import ChainState
 
 
 @dataclass(frozen=True, slots=True)
-class Authority:
+class SealContext:
     """What is needed to judge the seals of a chain, as long as its members stay the same."""
 
     genesis: Genesis
@@ -58,10 +58,10 @@ class Authority:
     """The keys and quorum sets."""
 
 
-def authority(state: ChainState, owner: NodeId | None, slot: int | None = None) -> Authority:
+def authority(state: ChainState, owner: NodeId | None, slot: int | None = None) -> SealContext:
     """Gather who may decide a slot, by default the one after the last block."""
     members = state.members if slot is None else state.trust_at(slot)
-    return Authority(state.genesis, state.chain_id, owner, members)
+    return SealContext(state.genesis, state.chain_id, owner, members)
 
 
 def check_genesis(block: Block, genesis: Genesis) -> Iterator[Violation | SignatureCheck]:
@@ -78,7 +78,7 @@ def signature_count(block: Block) -> int:
 
 
 def check_seal(
-    block: Block, value: Digest, known: Authority, leader: NodeId
+    block: Block, value: Digest, known: SealContext, leader: NodeId
 ) -> Iterator[Violation | SignatureCheck]:
     """Yield what is wrong with the seal of a block, and the signatures that have to verify.
 
@@ -122,7 +122,7 @@ def check_possessions(
 
 
 def _check_proposal(
-    block: Block, judged: Digest, value: Digest, known: Authority, leader: NodeId
+    block: Block, judged: Digest, value: Digest, known: SealContext, leader: NodeId
 ) -> Iterator[Violation | SignatureCheck]:
     core, proposal = block.core, block.seal.proposal
     if core.proposer is None:
@@ -141,7 +141,7 @@ def _check_proposal(
     yield signature_check("BAD_PROPOSAL_SIGNATURE", signed, known)
 
 
-def _check_attestations(block: Block, known: Authority) -> Iterator[Violation | SignatureCheck]:
+def _check_attestations(block: Block, known: SealContext) -> Iterator[Violation | SignatureCheck]:
     """The authors of what the candidate says have signed it, and nobody else."""
     core, by = block.core, known.genesis.format
     needed = attestations(core.body, known.chain_id, core.slot, core.prev, by)
@@ -172,7 +172,7 @@ def attesting_key(body: Body, node: NodeId, members: Membership) -> PublicKey | 
 
 
 def _check_verdicts(
-    block: Block, judged: Digest, known: Authority
+    block: Block, judged: Digest, known: SealContext
 ) -> Iterator[Violation | SignatureCheck]:
     core = block.core
     for seal in block.seal.verdicts:
@@ -192,7 +192,7 @@ def _check_verdicts(
         yield from _check_justified(block, judged, known)
 
 
-def _check_justified(block: Block, judged: Digest, known: Authority) -> Iterator[Violation]:
+def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterator[Violation]:
     """An outcome is objectively valid: a quorum accepted, or a v-blocking set rejected.
 
     By the quorum set of the owner, or of one of those whose votes decided: where quorum sets
@@ -223,7 +223,7 @@ def _check_justified(block: Block, judged: Digest, known: Authority) -> Iterator
 
 
 def check_votes(
-    block: Block, value: Digest, known: Authority, code: str = "BAD_VOTE_SIGNATURE"
+    block: Block, value: Digest, known: SealContext, code: str = "BAD_VOTE_SIGNATURE"
 ) -> Iterator[Violation | SignatureCheck]:
     """Yield what is wrong with the certificate of a block, and the signatures that have to verify.
 
@@ -254,7 +254,9 @@ def check_votes(
             yield signature_check(code, signed, known)
 
 
-def sealed_statements(block: Block, value: Digest, known: Authority) -> Iterator[Signed[Statement]]:
+def sealed_statements(
+    block: Block, value: Digest, known: SealContext
+) -> Iterator[Signed[Statement]]:
     """Yield what nodes of the genesis said as it stands in a seal; no signature is verified.
 
     Args:
@@ -289,7 +291,7 @@ def _proposed(
     return Signed(statement, proposer, seal.signature)
 
 
-def votes_of(block: Block, value: Digest, known: Authority) -> dict[NodeId, Statement]:
+def votes_of(block: Block, value: Digest, known: SealContext) -> dict[NodeId, Statement]:
     """What each known voter of a seal said, if it is what the chain's protocol decides by.
 
     No signature is verified.
@@ -301,7 +303,7 @@ def votes_of(block: Block, value: Digest, known: Authority) -> dict[NodeId, Stat
     }
 
 
-def signature_check(code: str, signed: Signed[Statement], known: Authority) -> SignatureCheck:
+def signature_check(code: str, signed: Signed[Statement], known: SealContext) -> SignatureCheck:
     """What has to verify for a node of the genesis to have said this; ``code`` if it does not."""
     node = signed.node
     label, fields = signing_fields(
@@ -311,7 +313,7 @@ def signature_check(code: str, signed: Signed[Statement], known: Authority) -> S
 
 
 def valid_votes(
-    block: Block, value: Digest, known: Authority, verify: Verify = invalid
+    block: Block, value: Digest, known: SealContext, verify: Verify = invalid
 ) -> dict[NodeId, Statement]:
     """The votes for a block that stand in its seal, and whose signatures verify.
 
@@ -334,7 +336,9 @@ def valid_votes(
     }
 
 
-def violation_in(block: Block, value: Digest, known: Authority, leader: NodeId) -> Violation | None:
+def violation_in(
+    block: Block, value: Digest, known: SealContext, leader: NodeId
+) -> Violation | None:
     """What an audit of the owner's replica would hold against a block, signatures apart.
 
     A hospital asks before it appends: what its own audit refuses it does not record.

@@ -21,7 +21,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from . import chain
-from .authority import Authority, authority, check_possessions, valid_votes
+from .authority import SealContext, authority, check_possessions, valid_votes
 from .errors import Violation
 from .format.block import Block, decode_block
 from .format.genesis import Genesis
@@ -107,7 +107,7 @@ class Keyring:
         """What the genesis says."""
         return self._founders.genesis
 
-    def deciding(self, slot: int) -> Authority:
+    def deciding(self, slot: int) -> SealContext:
         """Who decides a slot, up to the one after the last block."""
         return replace(self._founders, members=deciding(self.history, slot))
 
@@ -142,7 +142,7 @@ class Keyring:
         return True
 
     @property
-    def _deciding_last(self) -> Authority:
+    def _deciding_last(self) -> SealContext:
         return self.deciding(self._last.core.slot)
 
     def _signed(self) -> Mapping[NodeId, Statement]:

@@ -5,11 +5,11 @@ from dataclasses import dataclass
 
 from tclearn.crypto.keys.identity import NodeId, natural
 
-from .finding import Finding, Proof, Recorded
+from .finding import EvidenceSource, Finding, RecordedFault
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class FindingGroup:
     """Findings that say the same of several places."""
 
     first: Finding
@@ -36,19 +36,19 @@ class Charge:
     """Name of what proves it by signatures alone, in `AuditReport.evidence`."""
     recorded: str | None = None
     """The file with the same in the run, where the run brings evidence along."""
-    proof: Proof | None = None
+    proof: EvidenceSource | None = None
     """What was seen of that."""
     judged_by: str | None = None
     """The replica whose chain says whose keys are whose."""
 
 
-def grouped(findings: Iterable[Finding]) -> list[Group]:
+def grouped(findings: Iterable[Finding]) -> list[FindingGroup]:
     """Put findings of one rule together: those that convict the same, or are in one replica."""
     groups: dict[tuple[str, object], list[Finding]] = {}
     for each in findings:
         groups.setdefault((each.code, each.culprits or each.node), []).append(each)
     return [
-        Group(
+        FindingGroup(
             same[0],
             len(same),
             tuple(sorted({each.node for each in same if each.node is not None})),
@@ -58,7 +58,7 @@ def grouped(findings: Iterable[Finding]) -> list[Group]:
     ]
 
 
-def charges(findings: Iterable[Finding], recorded: Sequence[Recorded]) -> list[Charge]:
+def charges(findings: Iterable[Finding], recorded: Sequence[RecordedFault]) -> list[Charge]:
     """Whom findings and records of the chain convict, sorted by name; each rule once."""
     broken: dict[tuple[NodeId, str], list[Finding]] = {}
     for finding in findings:

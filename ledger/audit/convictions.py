@@ -13,10 +13,10 @@ from ..evidence.files import Evidence
 from .chains import Chains
 from .compare import Fork, compare_chains, compare_replicas
 from .equivocation import Contradictions, finding_of
-from .finding import Finding, Level, Proof, Recorded
+from .finding import EvidenceSource, Finding, Level, RecordedFault
 from .kept import KeptEvidence
-from .reading import Seen
-from .subject import Subject
+from .reading import ReplicaScan
+from .subject import AuditTarget
 
 _GENESES = (
     "the replicas begin with {} different genesis blocks, and no count of them says which is the"
@@ -34,7 +34,7 @@ class Convictions:
 
     findings: Sequence[Finding]
     """Other chains, forks and contradictions."""
-    recorded: tuple[Recorded, ...]
+    recorded: tuple[RecordedFault, ...]
     """Whom evidence convicts that the run brings along, once for each rule."""
     evidence: Mapping[str, Evidence]
     """What proves findings by signatures alone, by the names that they give it."""
@@ -52,7 +52,7 @@ class Convictions:
         return frozenset(by_findings | {each.node for each in self.recorded})
 
 
-def convictions_of(subject: Subject, seen: Seen, level: Level) -> Convictions:
+def convictions_of(subject: AuditTarget, seen: ReplicaScan, level: Level) -> Convictions:
     """Put together whom the replicas of a run and its evidence convict."""
     chains, kept = seen.chains, KeptEvidence(subject.root)
     apart = list(compare_chains(chains))
@@ -61,12 +61,14 @@ def convictions_of(subject: Subject, seen: Seen, level: Level) -> Convictions:
     if level >= Level.L2 and not subject.alone:
         rulings += kept.judge(chains)
     allowed = [each.recorded for each in rulings if chains.law.convicts(each.chain_id, each.node)]
-    proven = [each for each in allowed if each.proof is not Proof.WORD]
+    proven = [each for each in allowed if each.proof is not EvidenceSource.WORD]
     known = {name for each in forks for name in each.finding.culprits}
-    on_chain = {each.node for each in proven if each.proof is Proof.RECORD}
+    on_chain = {each.node for each in proven if each.proof is EvidenceSource.RECORD}
     unsaid, evidence = _unsaid(seen.contradictions, chains, known | on_chain)
     known |= {name for each in unsaid for name in each.culprits} | {each.node for each in proven}
-    words = [each for each in allowed if each.proof is Proof.WORD and each.node not in known]
+    words = [
+        each for each in allowed if each.proof is EvidenceSource.WORD and each.node not in known
+    ]
     for fork in forks:
         if fork.finding.evidence is not None and fork.evidence is not None:
             evidence[fork.finding.evidence] = fork.evidence

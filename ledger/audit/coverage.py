@@ -17,9 +17,9 @@ from .chains import Chains
 from .compare import unmet
 from .finding import Coverage, Level, ReplicaReport
 from .options import AuditOptions
-from .reading import Seen
+from .reading import ReplicaScan
 from .replica import ReplicaAudit
-from .subject import Subject
+from .subject import AuditTarget
 
 _NOT_JUDGED = (
     "the validations were not run again and the run was not replayed: that the scores are what"
@@ -144,7 +144,7 @@ def _copies(reports: Sequence[ReplicaReport]) -> Iterator[str]:
                 )
 
 
-def not_ruled_out(subject: Subject, seen: Seen, options: AuditOptions) -> Iterator[str]:
+def not_ruled_out(subject: AuditTarget, seen: ReplicaScan, options: AuditOptions) -> Iterator[str]:
     """What these checks cannot see, in sentences."""
     founded = [each.founded for each in seen.chains.counting]
     if any(each.keys == KEYS_FROM_SEED for each in founded):

@@ -147,7 +147,7 @@ class ReplicaReport:
     """Who vouches for how many of them."""
 
 
-class Proof(StrEnum):
+class EvidenceSource(StrEnum):
     """What an audit has seen of evidence that it did not find itself."""
 
     RECORD = "record"
@@ -160,7 +160,7 @@ class Proof(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Recorded:
+class RecordedFault:
     """A hospital that evidence convicts which the run brings along."""
 
     node: NodeId
@@ -173,7 +173,7 @@ class Recorded:
     """The file of evidence, relative to the run."""
     judged_by: str = ""
     """The replica whose chain says whose keys are whose."""
-    proof: Proof = Proof.RECORD
+    proof: EvidenceSource = EvidenceSource.RECORD
     """What shows it."""
 
 
@@ -197,7 +197,7 @@ class AuditReport:
     """What the checks made cannot see, and why."""
     evidence: Mapping[str, Evidence] = field(default_factory=dict)
     """What proves findings by signatures alone, by name."""
-    recorded: tuple[Recorded, ...] = ()
+    recorded: tuple[RecordedFault, ...] = ()
     """Whom the chain itself convicts: no finding, for the coalition has dealt with it."""
     passed_over: tuple[str, ...] = ()
     """Files in the folders of the ledger that are no part of it, relative to the run: nobody read

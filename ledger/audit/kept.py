@@ -16,8 +16,8 @@ from ..evidence.files import EVIDENCE_SIZE_MAX, Evidence, chain_of, decode_evide
 from ..evidence.judgement import check_evidence
 from ..storage.durability import read_regular
 from .chains import Chains
-from .finding import Proof, Recorded
-from .recorded import Ruling
+from .finding import EvidenceSource, RecordedFault
+from .recorded import FaultOnChain
 
 EVIDENCE_FOLDER: Final = "evidence"
 """Holds files that `tclearn evidence` judges."""
@@ -38,7 +38,7 @@ class KeptEvidence:
     empty: int = 0
     """Files that prove nothing by any chain here."""
 
-    def judge(self, chains: Chains) -> Iterator[Ruling]:
+    def judge(self, chains: Chains) -> Iterator[FaultOnChain]:
         """Yield whom the files convict."""
         judged = size = 0
         for path in self._paths():
@@ -89,7 +89,7 @@ def _by_name(path: Path) -> tuple[bool, str]:
     return re.fullmatch(r"[a-z0-9-]+", path.stem) is None, path.stem
 
 
-def _rulings(evidence: Evidence, file: str, chains: Chains) -> Sequence[Ruling] | None:
+def _rulings(evidence: Evidence, file: str, chains: Chains) -> Sequence[FaultOnChain] | None:
     """Whom a file convicts by the chain that it is about; None where it proves nothing."""
     chain = chains.found.get(chain_of(evidence))
     if chain is None:
@@ -97,9 +97,9 @@ def _rulings(evidence: Evidence, file: str, chains: Chains) -> Sequence[Ruling] 
     for history in chain.histories(slot_of(evidence)):
         with suppress(Violation):
             found = check_evidence(evidence, chain.genesis, history)
-            where = found.slot, file, chain.reference.name, Proof.FILE
+            where = found.slot, file, chain.reference.name, EvidenceSource.FILE
             return [
-                Ruling(chain.chain_id, Recorded(node, found.code, *where))
+                FaultOnChain(chain.chain_id, RecordedFault(node, found.code, *where))
                 for node in found.culprits
             ]
     return None

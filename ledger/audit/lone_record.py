@@ -18,7 +18,7 @@ from ..format.genesis import Genesis
 from ..signatures import check_all
 from ..state import ChainState
 from ..transparency.policy import Policy
-from ..transparency.proofs import ProofFile, verify_proof
+from ..transparency.proofs import LogProofFile, verify_proof
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,7 @@ class ProvenRecord:
 
 
 def check_record(
-    payload: bytes, proof: ProofFile, trusted: ChainState, policy: Policy
+    payload: bytes, proof: LogProofFile, trusted: ChainState, policy: Policy
 ) -> ProvenRecord:
     """Check that a record stands in a log, and that those who sealed it could.
 

@@ -14,7 +14,7 @@ from ..errors import Violation
 
 
 @dataclass(frozen=True, slots=True)
-class Pin:
+class KnownRoot:
     """A root that somebody kept."""
 
     size: int
@@ -27,15 +27,15 @@ class Pin:
     """The audit level that knows of it: L1 for the replica's own checkpoints."""
 
 
-class PinBoard:
+class KnownRoots:
     """Compares a growing log with its pins."""
 
-    def __init__(self, pins: Iterable[Pin]) -> None:
+    def __init__(self, pins: Iterable[KnownRoot]) -> None:
         self._ahead = sorted(pins, key=lambda pin: pin.size, reverse=True)
 
-    def compare(self, tree: MerkleTree) -> list[tuple[Pin, Violation]]:
+    def compare(self, tree: MerkleTree) -> list[tuple[KnownRoot, Violation]]:
         """What is wrong with the log at its present size."""
-        wrong: list[tuple[Pin, Violation]] = []
+        wrong: list[tuple[KnownRoot, Violation]] = []
         root: Digest | None = None
         while self._ahead and self._ahead[-1].size <= tree.size:
             pin = self._ahead.pop()
@@ -46,7 +46,7 @@ class PinBoard:
                 wrong.append((pin, Violation("REWRITTEN", expected, found.hex())))
         return wrong
 
-    def missing(self, size: int) -> list[tuple[Pin, Violation]]:
+    def missing(self, size: int) -> list[tuple[KnownRoot, Violation]]:
         """What is wrong when the log ends at this size."""
         return [
             (

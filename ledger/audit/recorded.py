@@ -19,7 +19,7 @@ from ..format.block import Block, RecordType
 from ..format.notice import EvidenceNotice
 from ..membership import Membership
 from ..storage.blobs import BlobStore
-from .finding import Proof, Recorded
+from .finding import EvidenceSource, RecordedFault
 from .replica import ReplicaAudit
 
 Report = Callable[[str, int, Digest, str, str], None]
@@ -43,12 +43,12 @@ class _Record:
 
 
 @dataclass(frozen=True, slots=True)
-class Ruling:
+class FaultOnChain:
     """Whom a record convicts."""
 
     chain_id: Digest
     """The chain that it stands on."""
-    recorded: Recorded
+    recorded: RecordedFault
     """Who, and where it stands."""
 
     @property
@@ -89,7 +89,7 @@ class EvidenceRecords:
         exhibits = (each.exhibits.items() for each in self._records.values())
         return frozenset(name for each in exhibits for name, is_ours in each if is_ours)
 
-    def judge(self, root: Path, store: BlobStore, report: Report) -> Iterator[Ruling]:
+    def judge(self, root: Path, store: BlobStore, report: Report) -> Iterator[FaultOnChain]:
         """Yield whom the records convict.
 
         Args:
@@ -104,12 +104,14 @@ class EvidenceRecords:
             name, proof = found
             code, file = record.notice.misconduct.name, str(store.path(name).relative_to(root))
             for node in record.notice.culprits:
-                if proof is Proof.RECORD or node in record.convinced:
-                    told = Recorded(node, code, record.height, file, record.replica, proof)
-                    yield Ruling(chain_id, told)
+                if proof is EvidenceSource.RECORD or node in record.convinced:
+                    told = RecordedFault(node, code, record.height, file, record.replica, proof)
+                    yield FaultOnChain(chain_id, told)
 
 
-def _shown(record: _Record, store: BlobStore, report: Report) -> tuple[Digest, Proof] | None:
+def _shown(
+    record: _Record, store: BlobStore, report: Report
+) -> tuple[Digest, EvidenceSource] | None:
     """The file that shows what a record says; else one that cannot be read, and might have."""
     shown: Digest | None = None
     gone: Digest | None = None
@@ -127,8 +129,8 @@ def _shown(record: _Record, store: BlobStore, report: Report) -> tuple[Digest, P
         except Violation as violation:
             told("BAD_EXHIBIT", record.height, name, violation.expected, violation.found)
     if shown is not None:
-        return shown, Proof.RECORD
-    return None if gone is None else (gone, Proof.WORD)
+        return shown, EvidenceSource.RECORD
+    return None if gone is None else (gone, EvidenceSource.WORD)
 
 
 def _ignore(*_: object) -> None:

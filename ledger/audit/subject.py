@@ -18,7 +18,7 @@ BLOBS_FOLDER = "blobs"
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
+class AuditTarget:
     """Where the replicas are, and the files beside them."""
 
     root: Path
@@ -39,7 +39,7 @@ class Subject:
         return BlobStore(self.root / BLOBS_FOLDER).locked
 
 
-def subject_of(path: Path) -> Subject:
+def subject_of(path: Path) -> AuditTarget:
     """What stands at a path that a user names.
 
     Raises:
@@ -47,13 +47,13 @@ def subject_of(path: Path) -> Subject:
             says whose replica it is, and a link can give it any.
     """
     if (path / LEDGER_FOLDER).exists() or not any(_segments(path)):
-        return Subject(path, tuple(replica_directories(path)), alone=False)
+        return AuditTarget(path, tuple(replica_directories(path)), alone=False)
     if path.is_symlink():
         raise StoreError(f"{path} is a link; give the replica itself: {path.resolve()}")
     replica = path if path.name else path.resolve()
     folder = replica.parent
     root = folder.parent if folder.name == LEDGER_FOLDER else replica
-    return Subject(root, (replica,), alone=True)
+    return AuditTarget(root, (replica,), alone=True)
 
 
 def replica_directories(run: Path) -> list[Path]:
@@ -93,7 +93,7 @@ def _segments(directory: Path) -> Iterator[Path]:
     return (path for path in directory.glob("*") if is_segment(path))
 
 
-def passed_over(subject: Subject) -> tuple[Path, ...]:
+def passed_over(subject: AuditTarget) -> tuple[Path, ...]:
     """What lies among the replicas and their files and is no part of them, sorted.
 
     Nobody reads it, and no judgement depends on it.

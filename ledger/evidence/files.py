@@ -95,7 +95,7 @@ class FalseProof(SignedUpdate):
 
 
 @dataclass(frozen=True, slots=True)
-class FalseCount(SignedUpdate):
+class FalseRowCount(SignedUpdate):
     """An update that its author signed as if from more rows than it has committed to."""
 
 
@@ -117,7 +117,7 @@ _Seed = Annotated[bytes, range(SEED_SIZE, SEED_SIZE + 1)]
 
 
 @dataclass(frozen=True, slots=True)
-class OtherUpdate:
+class FalseOpening:
     """A hidden update that is not the one whose norm its author proved."""
 
     collection: _Collection
@@ -198,15 +198,15 @@ class FalseShares:
     """By holder."""
 
 
-Opening = OtherUpdate | FalseClaim | FalseSum | FalseShares
+Opening = FalseOpening | FalseClaim | FalseSum | FalseShares
 """What a sum that does not open can convict somebody of."""
-Evidence = Equivocation | ForkEvidence | FalseProof | FalseCount | TwoUpdates | Opening
+Evidence = Equivocation | ForkEvidence | FalseProof | FalseRowCount | TwoUpdates | Opening
 _KINDS: dict[str, type[Evidence]] = {
     Misconduct.EQUIVOCATION: Equivocation,
     Misconduct.FORK: ForkEvidence,
     Misconduct.NORM: FalseProof,
-    Misconduct.ROWS: FalseCount,
-    Misconduct.OPENING: OtherUpdate,
+    Misconduct.ROWS: FalseRowCount,
+    Misconduct.OPENING: FalseOpening,
     Misconduct.CLAIM: FalseClaim,
     Misconduct.SUM: FalseSum,
     Misconduct.SHARES: FalseShares,
@@ -229,7 +229,7 @@ def slot_of(evidence: Evidence) -> int:
             return block.core.slot
         case SignedUpdate(slot=slot) | TwoUpdates(first=SignedUpdate(slot=slot)):
             return slot
-        case OtherUpdate() | FalseClaim() | FalseSum() | FalseShares():
+        case FalseOpening() | FalseClaim() | FalseSum() | FalseShares():
             return evidence.collection.core.slot
 
 
@@ -242,7 +242,7 @@ def chain_of(evidence: Evidence) -> Digest:
             return chain_id
         case ForkEvidence(first=block):
             return block.core.chain
-        case OtherUpdate() | FalseClaim() | FalseSum() | FalseShares():
+        case FalseOpening() | FalseClaim() | FalseSum() | FalseShares():
             return evidence.collection.core.chain
 
 
@@ -284,7 +284,7 @@ def evidence_subject(evidence: Evidence) -> Digest:
             pair = (attested(each) for each in (first, second))
             signed = sorted(preimage(each.label, each.fields) for each in pair)
             about = [first.chain_id, first.entry.author, *signed]
-        case OtherUpdate(collection=block, answer=answer):
+        case FalseOpening(collection=block, answer=answer):
             about = [block.core.chain, core_hash(block.core), answer.node]
         case FalseClaim(collection=block, answer=answer):
             who = [answer.node, evidence.author, evidence.partner]

@@ -22,7 +22,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from .. import chain
 from ..authority import (
-    Authority,
+    SealContext,
     check_possessions,
     check_votes,
     signature_check,
@@ -39,8 +39,8 @@ from ..signatures import SignatureCheck, check_all
 from .files import (
     Equivocation,
     Evidence,
-    FalseCount,
     FalseProof,
+    FalseRowCount,
     ForkEvidence,
     Opening,
     SignedUpdate,
@@ -58,8 +58,8 @@ from .words import describe, short
 __all__ = [
     "Equivocation",
     "Evidence",
-    "FalseCount",
     "FalseProof",
+    "FalseRowCount",
     "ForkEvidence",
     "SignedUpdate",
     "TwoUpdates",
@@ -156,27 +156,27 @@ def check_evidence(
             return _check_fork(evidence, court)
         case FalseProof():
             return _check_false_proof(evidence, court)
-        case FalseCount():
+        case FalseRowCount():
             return _check_false_count(evidence, court)
         case TwoUpdates():
             return _check_two_updates(evidence, court)
 
 
-def _court(block: Block, history: Sequence[Membership], slot: int) -> Authority:
+def _court(block: Block, history: Sequence[Membership], slot: int) -> SealContext:
     """What the chain says of the slot in question, the founders' possession proofs verified."""
     value = core_hash(block.core)
     genesis = chain.start(block, value).genesis
     # Nobody is convicted by a key that is not shown to be its own.
     check_all(check_possessions(block.seal.possessions, genesis.nodes, genesis.run))
-    return Authority(genesis, value, None, deciding(history or (founding(genesis),), slot))
+    return SealContext(genesis, value, None, deciding(history or (founding(genesis),), slot))
 
 
-def _reservation(court: Authority) -> str:
+def _reservation(court: SealContext) -> str:
     """What stands behind every explanation where the keys are no secret."""
     return _SEED_KEYS if court.genesis.keys == KEYS_FROM_SEED else ""
 
 
-def _check_equivocation(evidence: Equivocation, court: Authority) -> Conviction:
+def _check_equivocation(evidence: Equivocation, court: SealContext) -> Conviction:
     first, second = evidence.first, evidence.second
     node, slot = first.node, first.statement.slot
     _check_same("BAD_CHAIN", "chain", court.chain_id.hex(), evidence.chain_id.hex())
@@ -206,7 +206,7 @@ def _said(statement: Statement) -> Value:
     return [claimed_quorum_set(statement), *statement_body(statement)]
 
 
-def _check_fork(evidence: ForkEvidence, court: Authority) -> Conviction:
+def _check_fork(evidence: ForkEvidence, court: SealContext) -> Conviction:
     cores = (evidence.first.core, evidence.second.core)
     slot = cores[0].slot
     for core in cores:
@@ -253,7 +253,7 @@ def double_voters(
     )
 
 
-def _check_certificate(block: Block, value: Digest, court: Authority) -> dict[NodeId, Statement]:
+def _check_certificate(block: Block, value: Digest, court: SealContext) -> dict[NodeId, Statement]:
     """The votes of a block by node: they contain a quorum, and every one of them verified."""
     for seal in block.seal.votes:
         check_vote_kind(seal, court.genesis.protocol)
@@ -261,7 +261,7 @@ def _check_certificate(block: Block, value: Digest, court: Authority) -> dict[No
     return votes_of(block, value, court)
 
 
-def _check_update_signed(evidence: SignedUpdate, court: Authority) -> None:
+def _check_update_signed(evidence: SignedUpdate, court: SealContext) -> None:
     """Check that the author of an update signed it on this chain."""
     _check_same("BAD_CHAIN", "chain", court.chain_id.hex(), evidence.chain_id.hex())
     author = evidence.entry.author
@@ -273,7 +273,7 @@ def _check_update_signed(evidence: SignedUpdate, court: Authority) -> None:
     check_all([SignatureCheck("BAD_SIGNATURE", *place, evidence.signature)])
 
 
-def _check_false_count(evidence: FalseCount, court: Authority) -> Conviction:
+def _check_false_count(evidence: FalseRowCount, court: SealContext) -> Conviction:
     entry, slot = evidence.entry, evidence.slot
     author, claimed = entry.author, entry.sample_count
     committed = court.genesis.row_counts.get(author)
@@ -287,7 +287,7 @@ def _check_false_count(evidence: FalseCount, court: Authority) -> Conviction:
     return Conviction(Misconduct.ROWS, slot, (author,), explanation)
 
 
-def _check_two_updates(evidence: TwoUpdates, court: Authority) -> Conviction:
+def _check_two_updates(evidence: TwoUpdates, court: SealContext) -> Conviction:
     pair = (evidence.first, evidence.second)
     author, slot = pair[0].entry.author, pair[0].slot
     _check_same("TWO_NODES", "a second update of", author, pair[1].entry.author)
@@ -302,7 +302,7 @@ def _check_two_updates(evidence: TwoUpdates, court: Authority) -> Conviction:
     return Conviction(Misconduct.UPDATES, slot, (author,), explanation)
 
 
-def _check_false_proof(evidence: FalseProof, court: Authority) -> Conviction:
+def _check_false_proof(evidence: FalseProof, court: SealContext) -> Conviction:
     entry, rule = evidence.entry, court.genesis.norm
     author, slot = entry.author, evidence.slot
     if rule is None:
@@ -322,7 +322,7 @@ def _check_false_proof(evidence: FalseProof, court: Authority) -> Conviction:
     raise Violation("NO_CONTRADICTION", "a proof that does not verify", "one that does")
 
 
-def _check_signed(signed: Signed[Statement], court: Authority) -> None:
+def _check_signed(signed: Signed[Statement], court: SealContext) -> None:
     """Check that a node of the genesis signed a statement on this chain."""
     if signed.node not in court.members.nodes:
         raise Violation("UNKNOWN_SIGNER", f"one of {names(court.members.nodes)}", signed.node)

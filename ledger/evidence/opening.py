@@ -29,7 +29,7 @@ from ..format.collection import (
 from ..format.genesis import Genesis
 from ..format.norm import NormRule, decode_proof_file, params_of
 from ..membership import Membership, threshold_of
-from .files import FalseClaim, FalseShares, FalseSum, Opening, OtherUpdate
+from .files import FalseClaim, FalseOpening, FalseShares, FalseSum, Opening
 from .seeds import check_pair_seed, check_share, dealt_seed
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ def convicted(
     _check_epoch(evidence)
     try:
         match evidence:
-            case OtherUpdate():
+            case FalseOpening():
                 return _other_update(evidence, genesis.norm, members)
             case FalseClaim():
                 return _false_claim(evidence, genesis.norm, members)
@@ -163,7 +163,9 @@ def _words(data: bytes, count: int, expected: Digest) -> "Words":
     return found
 
 
-def _other_update(evidence: OtherUpdate, rule: NormRule, members: Membership) -> tuple[NodeId, str]:
+def _other_update(
+    evidence: FalseOpening, rule: NormRule, members: Membership
+) -> tuple[NodeId, str]:
     from tclearn.crypto.masking import is_proven
 
     answer = evidence.answer

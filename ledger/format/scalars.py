@@ -33,15 +33,15 @@ NODES_REMEMBERED_MAX = 4096
 T = TypeVar("T")
 
 
-class Misfit(Violation):
+class SchemaViolation(Violation):
     """``BAD_SCHEMA``, raised by whoever does not know the name of the place."""
 
 
-def misfit(expected: str, value: Any) -> Misfit:
+def misfit(expected: str, value: Any) -> SchemaViolation:
     """Say what stands in the place of something else."""
     sized = isinstance(value, bytes | list | dict)
     found = f"{type(value).__name__} of {len(value)}" if sized else repr(value)[:80]
-    return Misfit("BAD_SCHEMA", expected, found)
+    return SchemaViolation("BAD_SCHEMA", expected, found)
 
 
 def same(value: Any) -> Any:
@@ -62,11 +62,11 @@ class Codec(Generic[T]):
         """Read what stands in a place of this name; raises `Violation` with it."""
         try:
             return self.read(value)
-        except Misfit as error:
+        except SchemaViolation as error:
             raise at(name, error) from None
 
 
-def at(name: str, error: Misfit) -> Violation:
+def at(name: str, error: SchemaViolation) -> Violation:
     """The same, with the name of the place."""
     return Violation(error.code, f"{error.expected} as {name}", error.found)
 

@@ -28,7 +28,7 @@ from tclearn.crypto.masking import (
 )
 
 from ..errors import Violation
-from ..evidence.files import FalseClaim, FalseSum, Opening, OtherUpdate
+from ..evidence.files import FalseClaim, FalseOpening, FalseSum, Opening
 from ..evidence.opening import (
     author_functional,
     masked_payload,
@@ -166,7 +166,7 @@ class Dispute:
         for name in found.masks:
             author = NodeId(name)
             said, vectors = self._answers[author], self._vectors[author]
-            yield OtherUpdate(
+            yield FalseOpening(
                 collection=block,
                 epoch=self._sum.epoch.said,
                 answer=said.answer,

@@ -14,7 +14,7 @@ from ..format.codec import codec
 from ..format.epoch import EpochCandidate
 from ..storage.guards import Guard
 from ..storage.stores import MemoryJournal
-from .key_exchange import Received, agreed_keys, next_secret
+from .key_exchange import ReceivedKeys, agreed_keys, next_secret
 from .keys import EpochKeys, Secret
 
 _FORMAT: Final = "tclearn/epoch-keys/v1"
@@ -28,7 +28,7 @@ class _Kept:
     """What the keys of the next epoch follow from."""
     number: int = 0
     """Of the last epoch on the chain."""
-    received: Received | None = None
+    received: ReceivedKeys | None = None
     """What others have sealed to this hospital for keys that are not agreed on yet."""
     keys: EpochKeys | None = None
     """The keys in force."""
@@ -76,7 +76,7 @@ class KeptKeys(Guard):
         """The keys in force; None where this hospital has none."""
         return self._kept.keys
 
-    def keep(self, received: Received) -> None:
+    def keep(self, received: ReceivedKeys) -> None:
         """Keep what others have sealed to this hospital, before it says that it holds it.
 
         Raises:

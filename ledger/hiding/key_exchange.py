@@ -88,7 +88,7 @@ def card_fields(card: KeyCard, chain_id: Digest) -> list[Value]:
 
 
 @dataclass(frozen=True, slots=True)
-class Received:
+class ReceivedKeys:
     """What a hospital holds of the others' keys before they are agreed on. Secret."""
 
     slot: int
@@ -133,9 +133,9 @@ class KeyExchange:
         self._held: dict[NodeId, tuple[Digest, Digest]] = {}
 
     @property
-    def received(self) -> Received:
+    def received(self) -> ReceivedKeys:
         """What it holds by now: on the disk before a card says so."""
-        return Received(self._slot, dict(self._roots), dict(self._parts))
+        return ReceivedKeys(self._slot, dict(self._roots), dict(self._parts))
 
     def knows(self, members: Set[NodeId]) -> bool:
         """Whether these have shown their keys."""
@@ -232,7 +232,7 @@ def files_key(slot: int, parts: Mapping[NodeId, bytes], members: Iterable[NodeId
 
 
 def agreed_keys(
-    node: NodeId, epoch: EpochCandidate, secret: bytes, received: Received
+    node: NodeId, epoch: EpochCandidate, secret: bytes, received: ReceivedKeys
 ) -> EpochKeys | None:
     """The keys of an epoch, as one hospital holds them; None if the chain says others.
 

@@ -74,7 +74,7 @@ class Witness:
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class WitnessGroup:
     """Several of which some are enough."""
 
     name: str
@@ -93,7 +93,7 @@ class Policy:
     """Whose checkpoints are accepted; of none, the reader knows the log from elsewhere."""
     witnesses: tuple[Witness, ...]
     """Whose cosignatures count."""
-    groups: tuple[Group, ...]
+    groups: tuple[WitnessGroup, ...]
     """In an order in which members come before their groups."""
     quorum: str | None
     """The witness or group that has to witness; None where no cosignature is needed."""
@@ -116,7 +116,7 @@ def default_policy(state: ChainState) -> Policy:
     witnesses = tuple(Witness(f"witness-{node}", keys[node]) for node in members)
     threshold = two_thirds_of(members).threshold
     names = tuple(witness.name for witness in witnesses)
-    group = Group(_DEFAULT_QUORUM, threshold, names)
+    group = WitnessGroup(_DEFAULT_QUORUM, threshold, names)
     return Policy(tuple(map(Log, logs)), witnesses, (group,), group.name)
 
 
@@ -220,7 +220,7 @@ class _Draft:
 
     logs: list[Log] = field(default_factory=list)
     witnesses: list[Witness] = field(default_factory=list)
-    groups: list[Group] = field(default_factory=list)
+    groups: list[WitnessGroup] = field(default_factory=list)
     quorum: str | None = None
     has_quorum: bool = False
     names: set[str] = field(default_factory=set)
@@ -274,7 +274,9 @@ def _read_group(draft: _Draft, items: list[str]) -> None:
             raise _LineError("each name as a member once", f"{shown(member)} again")
         draft.members.add(member)
     # Defined after its members are read: a group is no member of itself.
-    group = Group(_define(draft, name), _read_threshold(threshold, len(members)), tuple(members))
+    group = WitnessGroup(
+        _define(draft, name), _read_threshold(threshold, len(members)), tuple(members)
+    )
     draft.groups.append(group)
 
 
@@ -330,7 +332,9 @@ def _check_items(items: list[str], least: int, most: int, form: str) -> None:
         raise _LineError(form, f"{len(items)} items after the keyword")
 
 
-def _check_room(defined: list[Log] | list[Witness] | list[Group], most: int, what: str) -> None:
+def _check_room(
+    defined: list[Log] | list[Witness] | list[WitnessGroup], most: int, what: str
+) -> None:
     if len(defined) >= most:
         raise _LineError(f"at most {most} {what}", "more")
 

@@ -50,8 +50,8 @@ _EXTRA: Final = "extra "
 _INDEX: Final = "index "
 
 
-class ProofError(CheckpointError):
-    """A proof file is malformed or shows something else: ``ProofError(expected, found)``."""
+class LogProofError(CheckpointError):
+    """A proof file is malformed or shows something else: ``LogProofError(expected, found)``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,11 +69,11 @@ class InclusionProof:
 
 
 @dataclass(frozen=True, slots=True)
-class ProofFile:
+class LogProofFile:
     """What a reader needs beside a record and a policy.
 
     Raises:
-        ProofError: A field cannot stand in the file.
+        LogProofError: A field cannot stand in the file.
     """
 
     index: int
@@ -87,13 +87,15 @@ class ProofFile:
 
     def __post_init__(self) -> None:
         if not 0 <= self.index <= LEAVES_MAX:
-            raise ProofError(f"an index of 0 to {LEAVES_MAX}", str(self.index))
+            raise LogProofError(f"an index of 0 to {LEAVES_MAX}", str(self.index))
         if len(self.proof) > HASHES_MAX:
-            raise ProofError(f"at most {HASHES_MAX} hashes", str(len(self.proof)))
+            raise LogProofError(f"at most {HASHES_MAX} hashes", str(len(self.proof)))
         if any(len(each) != DIGEST_SIZE for each in self.proof):
-            raise ProofError(f"hashes of {DIGEST_SIZE} bytes", "another size")
+            raise LogProofError(f"hashes of {DIGEST_SIZE} bytes", "another size")
         if len(self.extra) > EXTRA_SIZE_MAX:
-            raise ProofError(f"at most {EXTRA_SIZE_MAX} bytes of extra data", str(len(self.extra)))
+            raise LogProofError(
+                f"at most {EXTRA_SIZE_MAX} bytes of extra data", str(len(self.extra))
+            )
 
 
 def leaf_hashes(directory: Path, size: int | None = None) -> list[Digest]:
@@ -129,13 +131,13 @@ def inclusion(directory: Path, height: int, size: int | None = None) -> Inclusio
     Raises:
         ReadError: A file breaks the framing.
         StoreError: A file cannot be read, or there are not so many records.
-        ProofError: There is no record of this height.
+        LogProofError: There is no record of this height.
     """
     leaves = leaf_hashes(directory, size)
     try:
         proof = inclusion_proof(leaves, height)
     except MerkleError as error:
-        raise ProofError(f"the height of a record of {directory}", str(error)) from None
+        raise LogProofError(f"the height of a record of {directory}", str(error)) from None
     return InclusionProof(height, len(leaves), leaves[height], proof)
 
 
@@ -145,27 +147,27 @@ def consistency(directory: Path, size1: int, size2: int) -> tuple[Digest, ...]:
     Raises:
         ReadError: A file breaks the framing.
         StoreError: A file cannot be read, or there are not so many records.
-        ProofError: The first size is 0 or above the second.
+        LogProofError: The first size is 0 or above the second.
     """
     if not 0 < size1 <= size2:
-        raise ProofError("0 < size1 <= size2", f"size1 {size1} and size2 {size2}")
+        raise LogProofError("0 < size1 <= size2", f"size1 {size1} and size2 {size2}")
     return consistency_proof(leaf_hashes(directory, size2), size1)
 
 
-def proof_file(shown: InclusionProof, note: Note, extra: bytes = b"") -> ProofFile:
+def proof_file(shown: InclusionProof, note: Note, extra: bytes = b"") -> LogProofFile:
     """Put an inclusion proof and a checkpoint of the same log together.
 
     Raises:
-        ProofError: They do not belong together.
+        LogProofError: They do not belong together.
     """
-    file = ProofFile(shown.height, shown.proof, note, extra)
+    file = LogProofFile(shown.height, shown.proof, note, extra)
     if note.checkpoint.size != shown.size:
-        raise ProofError(f"a checkpoint of size {shown.size}", str(note.checkpoint.size))
+        raise LogProofError(f"a checkpoint of size {shown.size}", str(note.checkpoint.size))
     _check_inclusion(file, shown.leaf)
     return file
 
 
-def verify_proof(file: ProofFile, payload: bytes, origin: str, policy: Policy) -> None:
+def verify_proof(file: LogProofFile, payload: bytes, origin: str, policy: Policy) -> None:
     """Check that a record stands in a log, on the word of the witnesses of a policy alone.
 
     Args:
@@ -175,16 +177,16 @@ def verify_proof(file: ProofFile, payload: bytes, origin: str, policy: Policy) -
         policy: Whose signatures of the checkpoint are enough.
 
     Raises:
-        CheckpointError: It does not, or too few say so; `ProofError` where signatures hold.
+        CheckpointError: It does not, or too few say so; `LogProofError` where signatures hold.
     """
     checkpoint = file.note.checkpoint
     if checkpoint.origin != origin:
-        raise ProofError(f"a checkpoint of {origin}", f"one of {shown(checkpoint.origin)}")
+        raise LogProofError(f"a checkpoint of {origin}", f"one of {shown(checkpoint.origin)}")
     check_policy(policy, checkpoint, file.note.cosignatures)
     _check_inclusion(file, leaf_hash(payload))
 
 
-def format_proof(file: ProofFile) -> bytes:
+def format_proof(file: LogProofFile) -> bytes:
     """The bytes of a proof file."""
     lines = [
         _FORMAT,
@@ -195,33 +197,33 @@ def format_proof(file: ProofFile) -> bytes:
     return "".join(f"{line}\n" for line in lines).encode() + b"\n" + format_note(file.note)
 
 
-def parse_proof(data: bytes) -> ProofFile:
+def parse_proof(data: bytes) -> LogProofFile:
     """Read a proof file; nothing is verified.
 
     Raises:
         CheckpointError: It is none in its one form, or exceeds a limit.
     """
     if len(data) > PROOF_SIZE_MAX:
-        raise ProofError(f"a proof of at most {PROOF_SIZE_MAX} bytes", str(len(data)))
+        raise LogProofError(f"a proof of at most {PROOF_SIZE_MAX} bytes", str(len(data)))
     before, separator, note = data.partition(b"\n\n")
     if not separator:
-        raise ProofError("a proof, an empty line and a note", "no empty line")
+        raise LogProofError("a proof, an empty line and a note", "no empty line")
     try:
         lines = before.decode("ascii").split("\n")
     except UnicodeDecodeError as error:
-        raise ProofError("ASCII before the note", f"byte {error.start} that is not") from None
+        raise LogProofError("ASCII before the note", f"byte {error.start} that is not") from None
     if lines.pop(0) != _FORMAT:
-        raise ProofError(f"{_FORMAT} as the first line", "another")
+        raise LogProofError(f"{_FORMAT} as the first line", "another")
     extra = b""
     if lines and lines[0].startswith(_EXTRA):
         extra = parse_base64(lines.pop(0).removeprefix(_EXTRA), "extra data")
     if not lines or not lines[0].startswith(_INDEX):
-        raise ProofError("the index of the record", "another line")
+        raise LogProofError("the index of the record", "another line")
     index = parse_decimal(lines.pop(0).removeprefix(_INDEX), "an index")
     if len(lines) > HASHES_MAX:
-        raise ProofError(f"at most {HASHES_MAX} hashes", str(len(lines)))
+        raise LogProofError(f"at most {HASHES_MAX} hashes", str(len(lines)))
     hashes = tuple(parse_digest(line, "a hash") for line in lines)
-    return ProofFile(index, hashes, parse_note(note), extra)
+    return LogProofFile(index, hashes, parse_note(note), extra)
 
 
 def _leaves(directory: Path) -> Iterator[Digest]:
@@ -230,13 +232,13 @@ def _leaves(directory: Path) -> Iterator[Digest]:
             yield leaf_hash(record.payload)
 
 
-def _check_inclusion(file: ProofFile, leaf: Digest) -> None:
+def _check_inclusion(file: LogProofFile, leaf: Digest) -> None:
     checkpoint = file.note.checkpoint
     try:
         verify_inclusion(leaf, file.index, checkpoint.size, file.proof, checkpoint.root)
     except MerkleError as error:
         expected = f"the record with leaf hash {leaf.hex()} in {shown(checkpoint.origin)}"
-        raise ProofError(expected, str(error)) from None
+        raise LogProofError(expected, str(error)) from None
 
 
 def _base64(data: bytes) -> str:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class ChainReplicas:
     """The replicas of a run that begin with one genesis."""
 
     chain_id: Digest
@@ -74,9 +74,9 @@ def audit_by_replay(
     return tally.report()
 
 
-def by_genesis(run: Path, tally: Tally) -> list[Group]:
+def by_genesis(run: Path, tally: Tally) -> list[ChainReplicas]:
     """Group the replicas of a run by their genesis, first those that others are held against."""
-    groups: dict[Digest, Group] = {}
+    groups: dict[Digest, ChainReplicas] = {}
     reference = reference_of(run).directory
     main: Digest | None = None
     for directory in replica_directories(run):
@@ -87,13 +87,15 @@ def by_genesis(run: Path, tally: Tally) -> list[Group]:
                 reason = f"its genesis is not sound ({violation.code})"
                 tally.leave(f"{directory.name}: not replayed: {reason}")
             case Step(after=state):
-                group = groups.setdefault(state.chain_id, Group(state.chain_id, state.genesis))
+                group = groups.setdefault(
+                    state.chain_id, ChainReplicas(state.chain_id, state.genesis)
+                )
                 group.replicas.append(directory)
                 main = state.chain_id if directory == reference else main
     return sorted(groups.values(), key=lambda each: each.chain_id != main)
 
 
-def main_group(run: Path, tally: Tally) -> Group | None:
+def main_group(run: Path, tally: Tally) -> ChainReplicas | None:
     """The replicas that a replay is compared with; of others it is said that they are not."""
     groups = by_genesis(run, tally)
     for group in groups[1:]:
@@ -103,7 +105,7 @@ def main_group(run: Path, tally: Tally) -> Group | None:
 
 
 def inputs_of(
-    run: Path, group: Group, tally: Tally, data: Path | None, *, alone: bool
+    run: Path, group: ChainReplicas, tally: Tally, data: Path | None, *, alone: bool
 ) -> "Inputs | None":
     """The inputs that a genesis names; None, and why in the tally, where there are no such."""
     from ..runs.inputs import SCENARIO_DIFFERS, IncomparableError, rebuild

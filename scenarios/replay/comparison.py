@@ -19,7 +19,7 @@ from ..runs.results import RunResult
 from ..runs.summary import Loss, Score
 from ..runtime.findings import CONDITIONAL, Ending, Invariant
 from ..scenario.load import resolved
-from .parting import Parting, common_replicas, parting
+from .parting import ReplicaDivergence, common_replicas, parting
 
 RUNS_MAX = 10
 """Runs that are compared at once."""
@@ -30,7 +30,7 @@ Better = Literal["more", "less"]
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class ComparisonRow:
     """One thing, of every run."""
 
     name: str
@@ -69,9 +69,9 @@ class Comparison:
 
     runs: tuple[str, ...]
     """Their directories."""
-    sections: Mapping[str, tuple[Line, ...]]
+    sections: Mapping[str, tuple[ComparisonRow, ...]]
     """The lines by what they are about."""
-    parting: Parting | None
+    parting: ReplicaDivergence | None
     """Of two runs."""
 
 
@@ -97,14 +97,16 @@ def compare(runs: Sequence[RunResult]) -> Comparison:
     return Comparison(tuple(str(each.path) for each in runs), sections, parting)
 
 
-def _scenario(runs: Sequence[RunResult]) -> Iterator[Line]:
+def _scenario(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     """The keys in which the scenarios differ; the name counts, the description does not."""
     flat = [dict(_flat(resolved(run.scenario))) for run in runs]
     names = dict.fromkeys(name for each in flat for name in each if name != "description")
     for name in names:
         values = tuple(each.get(name) for each in flat)
         if any(value != values[0] for value in values):
-            yield Line(name, "text", tuple(None if each is None else str(each) for each in values))
+            yield ComparisonRow(
+                name, "text", tuple(None if each is None else str(each) for each in values)
+            )
 
 
 def _flat(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:
@@ -122,49 +124,51 @@ def _flat(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:
         yield path, tree
 
 
-def _outcome(runs: Sequence[RunResult]) -> Iterator[Line]:
+def _outcome(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     facts = [run.facts for run in runs]
     scores = [each.global_score or Score(None, None) for each in facts]
     losses = [each.global_loss or Loss(None, None) for each in facts]
-    yield Line("status", "text", tuple(run.status for run in runs))
-    yield Line("as expected", "text", tuple(each.as_expected for each in facts))
-    yield Line("models accepted", "count", tuple(each.accepted for each in facts))
-    yield Line("models rejected", "count", tuple(each.rejected for each in facts))
-    yield Line("score on G, first", "ppm", tuple(each.first for each in scores))
-    yield Line("score on G, final", "ppm", tuple(each.final for each in scores), "more")
+    yield ComparisonRow("status", "text", tuple(run.status for run in runs))
+    yield ComparisonRow("as expected", "text", tuple(each.as_expected for each in facts))
+    yield ComparisonRow("models accepted", "count", tuple(each.accepted for each in facts))
+    yield ComparisonRow("models rejected", "count", tuple(each.rejected for each in facts))
+    yield ComparisonRow("score on G, first", "ppm", tuple(each.first for each in scores))
+    yield ComparisonRow("score on G, final", "ppm", tuple(each.final for each in scores), "more")
     tested = tuple((each.test_score or {}).get("coalition") for each in facts)
-    yield Line("score on T", "ppm", tested, "more")
-    yield Line("loss on G, final", "loss", tuple(each.final for each in losses), "less")
-    yield Line("simulated time", "us", tuple(each.simulated_us for each in facts), "less")
-    yield Line("nodes caught", "count", tuple(_length(each.accused) for each in facts))
+    yield ComparisonRow("score on T", "ppm", tested, "more")
+    yield ComparisonRow("loss on G, final", "loss", tuple(each.final for each in losses), "less")
+    yield ComparisonRow("simulated time", "us", tuple(each.simulated_us for each in facts), "less")
+    yield ComparisonRow("nodes caught", "count", tuple(_length(each.accused) for each in facts))
     quarantined = tuple(_length(each.quarantined_honest) for each in facts)
-    yield Line("honest in quarantine", "count", quarantined)
+    yield ComparisonRow("honest in quarantine", "count", quarantined)
 
 
-def _verdicts(runs: Sequence[RunResult]) -> Iterator[Line]:
+def _verdicts(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     for each in Invariant:
         found = [run.facts.verdicts.get(each) for run in runs]
         if each not in CONDITIONAL or any(found):
-            yield Line(each, "text", tuple(None if one is None else one.verdict for one in found))
+            yield ComparisonRow(
+                each, "text", tuple(None if one is None else one.verdict for one in found)
+            )
 
 
-def _scores(runs: Sequence[RunResult]) -> Iterator[Line]:
+def _scores(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     """Of the model accepted last, what the hospitals measured on their own L."""
     last = [_last_local(run) for run in runs]
-    yield Line(
+    yield ComparisonRow(
         "score on L, mean",
         "ppm",
         tuple(None if each is None else int(each.mean()) for each in last),
         "more",
     )
-    yield Line(
+    yield ComparisonRow(
         "score on L, worst hospital",
         "ppm",
         tuple(None if each is None else int(each.min()) for each in last),
         "more",
     )
     best = (_table(run, lambda run: run.rounds["global_score"].max()) for run in runs)
-    yield Line("score on G, best candidate", "ppm", tuple(map(_whole, best)), "more")
+    yield ComparisonRow("score on G, best candidate", "ppm", tuple(map(_whole, best)), "more")
 
 
 def _last_local(run: RunResult) -> "pd.Series[int] | None":
@@ -177,27 +181,29 @@ def _last_local(run: RunResult) -> "pd.Series[int] | None":
     return None if found is None or not len(found) else found
 
 
-def _rounds(runs: Sequence[RunResult]) -> Iterator[Line]:
+def _rounds(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     latencies = [
         _table(run, lambda run: run.rounds["decided_us"].diff().fillna(run.rounds["decided_us"]))
         for run in runs
     ]
 
-    def of(name: str, value: Callable[[Any], Any]) -> Line:
+    def of(name: str, value: Callable[[Any], Any]) -> ComparisonRow:
         values = (None if each is None or each.empty else value(each) for each in latencies)
-        return Line(name, "us", tuple(map(_whole, values)), "less")
+        return ComparisonRow(name, "us", tuple(map(_whole, values)), "less")
 
-    yield Line("heights", "count", tuple(None if each is None else len(each) for each in latencies))
+    yield ComparisonRow(
+        "heights", "count", tuple(None if each is None else len(each) for each in latencies)
+    )
     yield of("time of a round, median", lambda each: each.median())
     yield of("time of a round, 95 %", lambda each: each.quantile(0.95))
     yield of("time of a round, longest", lambda each: each.max())
 
 
-def _messages(runs: Sequence[RunResult]) -> Iterator[Line]:
+def _messages(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     sums = [_table(run, lambda run: run.messages.sum(numeric_only=True)) for run in runs]
     for name, column, unit, better in _MESSAGES:
         values = tuple(None if each is None else int(each[column]) for each in sums)
-        yield Line(name, unit, values, better)
+        yield ComparisonRow(name, unit, values, better)
 
 
 _MESSAGES: tuple[tuple[str, str, Unit, Better | None], ...] = (
@@ -208,7 +214,9 @@ _MESSAGES: tuple[tuple[str, str, Unit, Better | None], ...] = (
 )
 
 
-def _stages(runs: Sequence[RunResult], kind: str, column: str, unit: Unit) -> Iterator[Line]:
+def _stages(
+    runs: Sequence[RunResult], kind: str, column: str, unit: Unit
+) -> Iterator[ComparisonRow]:
     """What each stage took, of all hospitals together."""
 
     def summed(run: RunResult) -> Any:
@@ -218,7 +226,7 @@ def _stages(runs: Sequence[RunResult], kind: str, column: str, unit: Unit) -> It
     found = [_table(run, summed) for run in runs]
     for stage in dict.fromkeys(stage for each in found if each is not None for stage in each):
         values = (None if each is None else int(each.get(stage, 0)) for each in found)
-        yield Line(str(stage), unit, tuple(values))
+        yield ComparisonRow(str(stage), unit, tuple(values))
 
 
 def _table(run: RunResult, read: Callable[[RunResult], Any]) -> Any:
@@ -240,7 +248,7 @@ def _length(value: Sized | None) -> int | None:
     return None if value is None else len(value)
 
 
-def _parting(first: Path, second: Path) -> Parting | None:
+def _parting(first: Path, second: Path) -> ReplicaDivergence | None:
     """Go along the first replica that both runs have; None where they share none."""
     try:
         pairs = common_replicas(subject_of(first), subject_of(second))

@@ -5,14 +5,14 @@ from dataclasses import dataclass
 from itertools import zip_longest
 from pathlib import Path
 
-from tclearn.ledger.audit.subject import Subject
+from tclearn.ledger.audit.subject import AuditTarget
 
 from ..runs.walk import Broken, Step, walk
 from .divergence import Divergence, first_divergence
 
 
 @dataclass(frozen=True, slots=True)
-class Parting:
+class ReplicaDivergence:
     """How two replicas go on together, and where they part."""
 
     replica: str
@@ -29,7 +29,7 @@ class Parting:
     """Whether both could be read as far as the shorter one goes, and hold anything."""
 
 
-def common_replicas(first: Subject, second: Subject) -> Iterator[tuple[Path, Path]]:
+def common_replicas(first: AuditTarget, second: AuditTarget) -> Iterator[tuple[Path, Path]]:
     """Yield the replicas to compare: those of one name, or the two that were asked for."""
     if first.alone and second.alone:
         yield first.replicas[0], second.replicas[0]
@@ -40,7 +40,7 @@ def common_replicas(first: Subject, second: Subject) -> Iterator[tuple[Path, Pat
             yield each, theirs[each.name]
 
 
-def parting(first: Path, second: Path) -> Parting:
+def parting(first: Path, second: Path) -> ReplicaDivergence:
     """Go along two replicas.
 
     Raises:
@@ -51,27 +51,33 @@ def parting(first: Path, second: Path) -> Parting:
     for one, other in zip_longest(walk(first), walk(second)):
         if isinstance(one, Broken) or isinstance(other, Broken):
             said = f"cannot be compared from height {common + 1} on: see tclearn audit"
-            return Parting(name, common, None, f"the chains of {name} {said}", compared=False)
+            return ReplicaDivergence(
+                name, common, None, f"the chains of {name} {said}", compared=False
+            )
         if one is None or other is None:
             where = first if one is None else second
             if common < 0:
                 said = f"{where} holds no block that could be compared"
-                return Parting(name, common, None, said, compared=False)
+                return ReplicaDivergence(name, common, None, said, compared=False)
             said = f"are the same up to height {common}, where that of {where} ends"
-            return Parting(name, common, None, f"the chains of {name} {said}")
+            return ReplicaDivergence(name, common, None, f"the chains of {name} {said}")
         if one.core_hash != other.core_hash:
             return _parted(name, common, one, other)
         common += 1
     if common < 0:
-        return Parting(name, common, None, f"{name}: neither holds any block", compared=False)
-    return Parting(name, common, None, f"the chains of {name} are the same, height {common}")
+        return ReplicaDivergence(
+            name, common, None, f"{name}: neither holds any block", compared=False
+        )
+    return ReplicaDivergence(
+        name, common, None, f"the chains of {name} are the same, height {common}"
+    )
 
 
-def _parted(name: str, common: int, one: Step, other: Step) -> Parting:
+def _parted(name: str, common: int, one: Step, other: Step) -> ReplicaDivergence:
     found = first_divergence(one.block.core, other.block.core)
     field = "" if found is None else f": {found}"
     if common < 0:
         said = f"the runs have different genesis blocks, two coalitions or two runs{field}"
-        return Parting(name, common, 0, said, found)
+        return ReplicaDivergence(name, common, 0, said, found)
     said = f"the chains of {name} part at height {common + 1}{field}"
-    return Parting(name, common, common + 1, said, found)
+    return ReplicaDivergence(name, common, common + 1, said, found)

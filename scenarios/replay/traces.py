@@ -14,7 +14,7 @@ LINE_SIZE_MAX = 2**20
 
 
 @dataclass(frozen=True, slots=True)
-class Parting:
+class TraceDivergence:
     """Where two traces part."""
 
     line: int
@@ -31,7 +31,7 @@ class TraceComparison:
 
     line_count: int
     """Lines that are the same, from the first on."""
-    parting: Parting | None
+    parting: TraceDivergence | None
     """Where they part; None where they do not."""
     recorded: str
     """SHA-256 of the recorded trace, in hexadecimal."""
@@ -60,7 +60,7 @@ def compare_traces(recorded: Path, replayed: Path, *, whole: bool) -> TraceCompa
         comparing = False
         ended = ours is None or theirs is None or not theirs.endswith(b"\n")
         if whole or not ended:
-            parting = Parting(count + 1, _shown(theirs), _shown(ours))
+            parting = TraceDivergence(count + 1, _shown(theirs), _shown(ours))
     return TraceComparison(count, parting, digest.hexdigest())
 
 

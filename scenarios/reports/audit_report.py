@@ -13,9 +13,9 @@ from typing import Final
 
 from tclearn.crypto.keys.identity import natural
 from tclearn.ledger.audit import AuditReport, Judgement, Level
-from tclearn.ledger.audit.charges import Charge, Group, charges, grouped
-from tclearn.ledger.audit.finding import Coverage, Proof
-from tclearn.ledger.audit.subject import Subject
+from tclearn.ledger.audit.charges import Charge, FindingGroup, charges, grouped
+from tclearn.ledger.audit.finding import Coverage, EvidenceSource
+from tclearn.ledger.audit.subject import AuditTarget
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.segments import segment_path
 
@@ -62,7 +62,7 @@ Rows = tuple[tuple[str, ...], ...]
 class Place:
     """Where things are, so that a reader can check them."""
 
-    subject: Subject
+    subject: AuditTarget
     """What was audited."""
     path: Path
     """As the user named it."""
@@ -76,7 +76,7 @@ class Place:
 
     def check(self, charge: Charge) -> str:
         """The command that shows what a hospital did."""
-        if charge.proof is Proof.WORD:
+        if charge.proof is EvidenceSource.WORD:
             height, replica = str(charge.heights[0]), str(charge.judged_by)
             shown = ["tclearn", "ledger", "show", str(self.subject.root), height]
             return command_line([*shown, "--replica", replica])
@@ -150,9 +150,9 @@ def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
         heights = " to ".join(map(str, each.heights))
         where = f"height {heights}" if len(each.heights) < 2 else f"heights {heights}"
         said = f"{each.node}: {each.code}, {where}"
-        if each.proof in (Proof.RECORD, Proof.WORD):
+        if each.proof in (EvidenceSource.RECORD, EvidenceSource.WORD):
             said = f"{each.node}: {each.code}, as the chain records at {where}"
-        if each.proof is Proof.WORD:
+        if each.proof is EvidenceSource.WORD:
             said += "; the file of evidence is not there, or damaged"
         yield said, place.check(each)
 
@@ -165,7 +165,7 @@ def found(report: AuditReport, place: Place) -> Iterator[str]:
         yield f"and {len(groups) - GROUPS_MAX} more kinds of findings: see --json"
 
 
-def _group(group: Group, place: Place) -> str:
+def _group(group: FindingGroup, place: Place) -> str:
     first = group.first
     where = place.file(first.file)
     where += "" if first.offset is None else f" at byte {first.offset}"

@@ -6,7 +6,7 @@ from dataclasses import replace
 from tclearn.crypto.errors import CryptoError
 from tclearn.ledger.errors import LedgerError
 
-from ..replay.comparison import Comparison, Line, compare
+from ..replay.comparison import Comparison, ComparisonRow, compare
 from ..runs.errors import ReportError
 from ..runs.results import RunResult
 from .dimensions import dimensions
@@ -22,7 +22,8 @@ def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
     comparison, found = compare(runs), [security_of(run) for run in runs]
     names = dict.fromkeys(name for each in found for name in each)
     lines = tuple(
-        Line(name, "ppm", tuple(each.get(name) for each in found), "more") for name in names
+        ComparisonRow(name, "ppm", tuple(each.get(name) for each in found), "more")
+        for name in names
     )
     return replace(comparison, sections={**comparison.sections, "security": lines})
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from ..replay.comparison import Comparison, Line, Value
+from ..replay.comparison import Comparison, ComparisonRow, Value
 from ..text.parts import Output, Part, Table, Text, bad, bold, dim, good
 from ..text.words import percent, seconds
 
@@ -65,7 +65,7 @@ def _run_names(runs: Sequence[str]) -> list[str]:
     return names if len(set(names)) == len(names) else list(runs)
 
 
-def _cells(line: Line) -> Iterator[Text]:
+def _cells(line: ComparisonRow) -> Iterator[Text]:
     worst = line.worst if len(line.values) > 2 else ()
     for number, value in enumerate(line.values):
         text = _value(value, line)
@@ -75,7 +75,7 @@ def _cells(line: Line) -> Iterator[Text]:
             yield bad(f"{text} -") if number in worst else text
 
 
-def _value(value: Value, line: Line) -> str:
+def _value(value: Value, line: ComparisonRow) -> str:
     """Word a value as people read it."""
     if value is None:
         return "-"

@@ -15,7 +15,7 @@ from tclearn.ledger.authority import signature_count
 from tclearn.ledger.format.block import Block, encode_block
 from tclearn.ledger.format.seal import Seal
 from tclearn.ledger.storage.segments import CHECKPOINT_FILE
-from tclearn.ledger.transparency.policy import Group, Policy, default_policy
+from tclearn.ledger.transparency.policy import Policy, WitnessGroup, default_policy
 from tclearn.scenarios.cli.commands.ledger import prove as prove_command
 from tclearn.scenarios.cli.commands.ledger import verify_proof as verify_command
 from tclearn.scenarios.cli.output import show
@@ -178,7 +178,7 @@ def test_a_policy_may_ask_for_one_witness_of_another_coalition(
     other = Forge(label="other")
     policy = replace(default_policy(start(other.genesis())), logs=(), groups=(), quorum=None)
     policy = replace(
-        policy, groups=(Group("one", 1, tuple(each.name for each in policy.witnesses)),)
+        policy, groups=(WitnessGroup("one", 1, tuple(each.name for each in policy.witnesses)),)
     )
     policy = replace(policy, quorum="one")
     scene = staged(tmp_path, forge, blocks)

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.signature import Algorithm, private_key
 from tclearn.crypto.merkle import MerkleTree, leaf_hash, merkle_root
-from tclearn.ledger.audit.pins import Pin, PinBoard
+from tclearn.ledger.audit.pins import KnownRoot, KnownRoots
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.checkpoint import (
     Checkpoint,
@@ -40,7 +40,7 @@ KEY = private_key(Algorithm.ML_DSA_44, sha256(b"w"))
 
 def compare(anchor: AnchoredReplica, leaves: list[Digest]) -> list[Violation]:
     """What the audit finds when a log with these leaves is compared with the anchor."""
-    tree, board = MerkleTree(), PinBoard([Pin(anchor.size, anchor.root, "kept.json")])
+    tree, board = MerkleTree(), KnownRoots([KnownRoot(anchor.size, anchor.root, "kept.json")])
     wrong = []
     for leaf in leaves:
         tree.append(leaf)

@@ -33,7 +33,7 @@ from tclearn.ledger.evidence.judgement import check_evidence
 from tclearn.ledger.format.block import Block, core_hash, decode_block, encode_block
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.seal import (
-    Said,
+    VoteDetails,
     VoteSeal,
     check_vote_kind,
     decides,
@@ -144,7 +144,7 @@ def test_each_kind_of_vote_decides_in_the_protocols_that_have_it() -> None:
         "view-commit": {"pbft"},
     }
     for kind, protocols in expected.items():
-        seal = VoteSeal(H1, b"s", Said(kind, (1, 1, 1, 1)))
+        seal = VoteSeal(H1, b"s", VoteDetails(kind, (1, 1, 1, 1)))
         for protocol in DECIDING:
             assert decides(seal, protocol) is (protocol in protocols)
             if protocol not in protocols:
@@ -275,7 +275,7 @@ def altered(change: Callable[[VoteSeal], VoteSeal]) -> Callable[[Block], Block]:
 
 
 def renumbered(*numbers: int) -> Callable[[Block], Block]:
-    return altered(lambda vote: replace(vote, said=Said(vote.said.kind, numbers)))
+    return altered(lambda vote: replace(vote, said=VoteDetails(vote.said.kind, numbers)))
 
 
 ALTERED: dict[str, tuple[str, Callable[[Block], Block]]] = {
@@ -301,7 +301,7 @@ ALTERED: dict[str, tuple[str, Callable[[Block], Block]]] = {
     ),
     "the kind": (
         "scp",
-        altered(lambda vote: replace(vote, said=Said("externalize", (1, 3)))),
+        altered(lambda vote: replace(vote, said=VoteDetails("externalize", (1, 3)))),
     ),
     "the voter": ("scp", altered(lambda vote: replace(vote, node=H4))),
     "the voter of a commit": ("pbft", altered(lambda vote: replace(vote, node=H4))),

@@ -53,7 +53,7 @@ from tclearn.ledger.evidence.reading import read_evidence_file, read_genesis_fil
 from tclearn.ledger.format.block import Block, core_hash, encode_block
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.format.record import MAGIC, frame
-from tclearn.ledger.format.seal import Said, VoteSeal
+from tclearn.ledger.format.seal import VoteDetails, VoteSeal
 from tclearn.ledger.format.statement import SIGNED, STATEMENT
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.scenarios.cli.commands.audit import evidence as evidence_command
@@ -498,7 +498,7 @@ BROKEN_FORKS: dict[str, tuple[Callable[[Block, Block], tuple[Block, Block]], str
                 b,
                 (
                     *b.seal.votes[:2],
-                    replace(b.seal.votes[2], said=Said("view-commit", (0,))),
+                    replace(b.seal.votes[2], said=VoteDetails("view-commit", (0,))),
                 ),
             ),
         ),

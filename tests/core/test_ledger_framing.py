@@ -14,7 +14,7 @@ from tclearn.crypto.errors import MaskingError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import shares_in
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.files import FalseClaim, FalseSum, OtherUpdate
+from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseSum
 from tclearn.ledger.format.block import Block, core_hash
 from tclearn.ledger.format.collection import OWN, CollectionCandidate, decode_pledge
 from tclearn.ledger.hiding.collecting import packet_of
@@ -32,10 +32,10 @@ def coalition() -> Coalition:
 
 
 @cache
-def hidden_update(author: NodeId = VICTIM) -> OtherUpdate:
+def hidden_update(author: NodeId = VICTIM) -> FalseOpening:
     """All that an honest author shows in a dispute, as if it convicted it."""
     said, own = coalition().answer(author), coalition().hidden[author]
-    return OtherUpdate(
+    return FalseOpening(
         collection=coalition().block,
         epoch=coalition().epoch,
         answer=said.answer,
@@ -48,7 +48,7 @@ def hidden_update(author: NodeId = VICTIM) -> OtherUpdate:
     )
 
 
-def mixed(*parts: str) -> OtherUpdate:
+def mixed(*parts: str) -> FalseOpening:
     """The same with parts of what another honest author has shown."""
     return replace(hidden_update(), **{part: getattr(hidden_update(ONE), part) for part in parts})
 
@@ -78,7 +78,7 @@ def lying(signer: NodeId | None, collection: Digest | None = None) -> FalseClaim
     return replace(true, answer=answer, signature=signature)
 
 
-def partial(node: NodeId = VICTIM) -> OtherUpdate:
+def partial(node: NodeId = VICTIM) -> FalseOpening:
     """An answer that says nothing of one mask; or in the name of a stranger."""
     answer = replace(hidden_update().answer, own=hidden_update().answer.own[1:], node=node)
     signature = coalition().signed(answer, VICTIM).signature
@@ -123,7 +123,7 @@ def empty() -> Block:
     return coalition().forge.absent(founding().state)
 
 
-Made = Callable[[], OtherUpdate | FalseClaim | FalseSum]
+Made = Callable[[], FalseOpening | FalseClaim | FalseSum]
 CASES: Mapping[str, tuple[Made, str]] = {
     "the truth about a mask": (claim, "NO_CONTRADICTION"),
     "a lie that it did not sign": (lambda: lying(None), "BAD_SIGNATURE"),

@@ -32,8 +32,8 @@ from tclearn.ledger.transparency.proofs import (
     HASHES_MAX,
     PROOF_SIZE_MAX,
     InclusionProof,
-    ProofError,
-    ProofFile,
+    LogProofError,
+    LogProofFile,
     consistency,
     format_proof,
     head,
@@ -68,11 +68,11 @@ def noted(checkpoint: Checkpoint) -> Note:
     return Note(checkpoint, (cosign(KEY, "w.example", checkpoint, 1),))
 
 
-def sound(height: int = 4, size: int = 11) -> ProofFile:
+def sound(height: int = 4, size: int = 11) -> LogProofFile:
     """A proof over the payloads, with the extra data that nothing vouches for."""
     note = noted(Checkpoint(ORIGIN, size, merkle_root(LEAVES[:size])))
     proof = inclusion_proof(LEAVES[:size], height)
-    return ProofFile(height, proof, note, b"extra")
+    return LogProofFile(height, proof, note, b"extra")
 
 
 def test_a_leaf_is_the_hash_of_the_bytes_of_a_record(directory: Path) -> None:
@@ -111,10 +111,10 @@ def test_every_size_is_consistent_with_every_later_one(directory: Path) -> None:
 
 def test_there_is_no_proof_of_what_is_not_there(directory: Path) -> None:
     for height, size in ((SIZE_MAX, None), (5, 5), (-1, None), (0, 0)):
-        with pytest.raises(ProofError, match=r"expected the height of a record of .*, found "):
+        with pytest.raises(LogProofError, match=r"expected the height of a record of .*, found "):
             inclusion(directory, height, size)
     for size1, size2 in ((0, 5), (6, 5), (-1, 5)):
-        with pytest.raises(ProofError, match="expected 0 < size1 <= size2, found size1"):
+        with pytest.raises(LogProofError, match="expected 0 < size1 <= size2, found size1"):
             consistency(directory, size1, size2)
     for absent in (SIZE_MAX + 1, -1):
         with pytest.raises(StoreError, match=rf"expected {absent} records in .*, found \d+"):
@@ -155,7 +155,7 @@ def test_a_record_of_a_coalition_is_checked_against_a_checkpoint_alone(tmp_path:
     payload = payload[: payload.index(b"TCL1")]
     data = format_proof(proof_file(inclusion(run / "ledger" / "h1", 0), note))
     verify_proof(parse_proof(data), payload, origin, default_policy(state))
-    with pytest.raises(ProofError, match="expected the record with leaf hash"):
+    with pytest.raises(LogProofError, match="expected the record with leaf hash"):
         verify_proof(parse_proof(data), payload + b"\0", origin, default_policy(state))
 
 
@@ -185,7 +185,7 @@ def test_every_record_is_proven_to_whoever_trusts_the_witness() -> None:
         verify_proof(file, PAYLOADS[height], ORIGIN, POLICY)
 
 
-def resigned(file: ProofFile, **changes: object) -> ProofFile:
+def resigned(file: LogProofFile, **changes: object) -> LogProofFile:
     """The proof with another checkpoint that the witness signed too."""
     checkpoint = replace(file.note.checkpoint, **changes)  # type: ignore[arg-type]  # case tables
     return replace(file, note=noted(checkpoint))
@@ -215,7 +215,7 @@ def resigned(file: ProofFile, **changes: object) -> ProofFile:
     ],
 )
 def test_a_proof_of_something_else_is_refused(
-    change: Callable[[ProofFile], ProofFile], expected: str
+    change: Callable[[LogProofFile], LogProofFile], expected: str
 ) -> None:
     with pytest.raises(CheckpointError, match=f"^expected {expected}"):
         verify_proof(change(sound()), PAYLOADS[4], ORIGIN, POLICY)
@@ -228,9 +228,9 @@ def stranger(checkpoint: Checkpoint) -> Cosignature:
 
 def test_another_record_another_log_and_nobodys_word_are_refused() -> None:
     file = sound()
-    with pytest.raises(ProofError, match="expected the record with leaf hash"):
+    with pytest.raises(LogProofError, match="expected the record with leaf hash"):
         verify_proof(file, PAYLOADS[5], ORIGIN, POLICY)
-    with pytest.raises(ProofError, match="expected a checkpoint of elsewhere, found one of"):
+    with pytest.raises(LogProofError, match="expected a checkpoint of elsewhere, found one of"):
         verify_proof(file, PAYLOADS[4], "elsewhere", POLICY)
     with pytest.raises(CheckpointError, match="expected a signature by a key that the policy"):
         verify_proof(file, PAYLOADS[4], ORIGIN, Policy((), (), (), None))
@@ -241,7 +241,7 @@ def test_a_node_of_the_tree_is_not_shown_as_a_record() -> None:
     file = sound(0, 2)
     root = file.note.checkpoint.root
     shorter = replace(resigned(file, size=1, root=root), proof=())
-    with pytest.raises(ProofError):
+    with pytest.raises(LogProofError):
         verify_proof(shorter, LEAVES[0] + LEAVES[1], ORIGIN, POLICY)
 
 
@@ -249,9 +249,9 @@ def test_a_proof_and_a_checkpoint_that_do_not_belong_together_make_no_file() -> 
     shown = InclusionProof(4, 11, LEAVES[4], inclusion_proof(LEAVES[:11], 4))
     note = sound().note
     assert proof_file(shown, note, b"extra") == replace(sound(), note=note)
-    with pytest.raises(ProofError, match="expected a checkpoint of size 11, found 12"):
+    with pytest.raises(LogProofError, match="expected a checkpoint of size 11, found 12"):
         proof_file(shown, sound(4, 12).note)
-    with pytest.raises(ProofError, match="expected the record with leaf hash"):
+    with pytest.raises(LogProofError, match="expected the record with leaf hash"):
         proof_file(replace(shown, leaf=LEAVES[5]), note)
 
 
@@ -289,11 +289,11 @@ def test_a_proof_file_in_another_form_is_refused(old: bytes, new: bytes, expecte
 
 
 def test_bytes_that_are_no_proof_file_are_refused() -> None:
-    with pytest.raises(ProofError, match="an empty line and a note, found no empty line"):
+    with pytest.raises(LogProofError, match="an empty line and a note, found no empty line"):
         parse_proof(HEAD)
-    with pytest.raises(ProofError, match=f"a proof of at most {PROOF_SIZE_MAX} bytes"):
+    with pytest.raises(LogProofError, match=f"a proof of at most {PROOF_SIZE_MAX} bytes"):
         parse_proof(bytes(PROOF_SIZE_MAX + 1))
-    with pytest.raises(ProofError, match="the index of the record"):
+    with pytest.raises(LogProofError, match="the index of the record"):
         parse_proof(b"c2sp.org/tlog-proof@v1\n\nnote")
 
 
@@ -310,7 +310,7 @@ def test_bytes_that_are_no_proof_file_are_refused() -> None:
 def test_what_cannot_stand_in_a_proof_file_is_not_made(
     change: dict[str, object], expected: str
 ) -> None:
-    with pytest.raises(ProofError, match=f"^expected {expected}"):
+    with pytest.raises(LogProofError, match=f"^expected {expected}"):
         replace(sound(), **change)  # type: ignore[arg-type]  # a case table
 
 

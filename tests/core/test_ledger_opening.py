@@ -16,9 +16,9 @@ from tclearn.crypto.norm_proof.residues import Ints
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import (
     FalseClaim,
+    FalseOpening,
     FalseShares,
     FalseSum,
-    OtherUpdate,
     encode_evidence,
 )
 from tclearn.ledger.evidence.judgement import check_evidence, decode_evidence
@@ -300,12 +300,12 @@ def disputed(coalition: Coalition, answers: Mapping[NodeId, AnswerMessage]) -> C
 
 
 @cache
-def cheated() -> tuple[Coalition, OtherUpdate]:
+def cheated() -> tuple[Coalition, FalseOpening]:
     long = hand_in(founding().keys[CHEAT], np.full(RULE.length, 1000))
     coalition = Coalition(cheats={CHEAT: long})
     opening = disputed(coalition, {node: coalition.answer(node) for node in coalition.hidden})
     (evidence,) = opening.evidence(opening.judge())
-    assert isinstance(evidence, OtherUpdate)
+    assert isinstance(evidence, FalseOpening)
     return coalition, evidence
 
 
@@ -468,10 +468,10 @@ def test_no_honest_member_is_convicted_by_changed_evidence() -> None:
         assert found.culprits == (CHEAT,)
 
 
-def accusation(coalition: Coalition, node: NodeId, message: AnswerMessage) -> OtherUpdate:
+def accusation(coalition: Coalition, node: NodeId, message: AnswerMessage) -> FalseOpening:
     """What somebody would hand over to have an author convicted."""
     own = coalition.hidden[node]
-    return OtherUpdate(
+    return FalseOpening(
         collection=coalition.block,
         epoch=coalition.epoch,
         answer=message.answer,

@@ -18,11 +18,11 @@ from tclearn.ledger.transparency.policy import (
     LINES_MAX,
     POLICY_SIZE_MAX,
     WITNESSES_MAX,
-    Group,
     Log,
     Policy,
     PolicyError,
     Witness,
+    WitnessGroup,
     check_policy,
     default_policy,
     format_policy,
@@ -88,9 +88,9 @@ def test_the_policy_of_the_specification_is_read() -> None:
     assert [each.key.name for each in policy.logs] == [ORIGIN]
     assert [each.name for each in policy.witnesses] == list(LABELS)
     assert policy.groups == (
-        Group("X-witnesses", 2, ("X1", "X2", "X3")),
-        Group("Y-witnesses", 1, ("Y1", "Y2", "Y3")),
-        Group("X-and-Y", 2, ("X-witnesses", "Y-witnesses")),
+        WitnessGroup("X-witnesses", 2, ("X1", "X2", "X3")),
+        WitnessGroup("Y-witnesses", 1, ("Y1", "Y2", "Y3")),
+        WitnessGroup("X-and-Y", 2, ("X-witnesses", "Y-witnesses")),
     )
     assert policy.quorum == "X-and-Y"
     assert witnesses_of(policy) == frozenset(LABELS)
@@ -325,7 +325,7 @@ def policies(draw: st.DrawFn) -> Policy:
             break
         members = draw(st.lists(st.sampled_from(free), unique=True, min_size=1, max_size=4))
         threshold = draw(st.integers(1, len(members)))
-        groups.append(Group(f"g{number}", threshold, tuple(members)))
+        groups.append(WitnessGroup(f"g{number}", threshold, tuple(members)))
         free = [name for name in free if name not in members] + [f"g{number}"]
     quorum = draw(st.sampled_from([None, *labels, *(each.name for each in groups)]))
     key = VerifierKey(ORIGIN, KEYS["log"].public_key)

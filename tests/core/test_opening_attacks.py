@@ -19,7 +19,7 @@ import pytest
 from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.files import FalseClaim, FalseSum, Opening, OtherUpdate
+from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseSum, Opening
 from tclearn.ledger.hiding.collecting import Hidden
 from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage
 from tclearn.ledger.hiding.opening import CollectionOpening
@@ -158,7 +158,7 @@ def forged(attack: Attack, said: Answers, chance: Chance) -> Opening:
             changed = str(chance.choice(sorted(parts)))
             stolen = {"own_seed": seeds.seed}.get(changed) or getattr(hidden[one], changed, b"")
             parts[changed] = stolen
-            return OtherUpdate(
+            return FalseOpening(
                 coalition.block, coalition.epoch, answer.answer, answer.signature, **parts
             )
         case 1:

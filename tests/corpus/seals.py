@@ -11,7 +11,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.pair import PublicKey
 from tclearn.ledger.format.block import Block, RecordType, core_hash
 from tclearn.ledger.format.genesis import WITNESS_ALGORITHM, Genesis
-from tclearn.ledger.format.seal import Said, Seal, VerdictSeal
+from tclearn.ledger.format.seal import Seal, VerdictSeal, VoteDetails
 from tests.core.forge import Forge, model_bytes, start
 
 from .attacks import H1, H2, H3, H4, STRANGER, Attack, Scene, resealed, state_before
@@ -343,7 +343,7 @@ SEALS: Mapping[str, tuple[Attack, str, int]] = {
             lambda _, seal: {
                 "votes": (
                     *seal.votes[:2],
-                    replace(seal.votes[2], said=Said("view-commit", (0,))),
+                    replace(seal.votes[2], said=VoteDetails("view-commit", (0,))),
                 )
             }
         ),

@@ -14,7 +14,7 @@ from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_rec
 from tclearn.scenarios.cli.commands.reports import compare as compare_command
 from tclearn.scenarios.cli.output import show
 from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.replay.comparison import RUNS_MAX, Line, compare
+from tclearn.scenarios.replay.comparison import RUNS_MAX, ComparisonRow, compare
 from tests.product.program import one_object, tclearn
 from tests.system.recorded import END, recorded
 
@@ -30,7 +30,7 @@ def other(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return recorded(tmp_path_factory.mktemp("other"), *more)
 
 
-def compared(*runs: Path) -> dict[str, dict[str, Line]]:
+def compared(*runs: Path) -> dict[str, dict[str, ComparisonRow]]:
     found = compare([load_run(run) for run in runs])
     return {name: {line.name: line for line in lines} for name, lines in found.sections.items()}
 
@@ -77,7 +77,7 @@ def test_the_numbers_are_those_of_the_runs(one: Path, other: Path) -> None:
 def test_the_best_and_the_worst_are_marked_where_there_are_such(
     values: tuple[int | None, ...], better: Any, best: tuple[int, ...], worst: tuple[int, ...]
 ) -> None:
-    line = Line("x", "count", values, better)
+    line = ComparisonRow("x", "count", values, better)
     assert (line.best, line.worst) == (best, worst)
 
 

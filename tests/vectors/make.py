@@ -45,12 +45,12 @@ from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.possession import POSSESSION_LABEL, prove_possession
 from tclearn.crypto.tensors import read_tensors, tensor_digest
-from tclearn.ledger.evidence.files import FalseClaim, FalseShares, FalseSum, OtherUpdate
+from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseShares, FalseSum
 from tclearn.ledger.evidence.judgement import (
     Equivocation,
     Evidence,
-    FalseCount,
     FalseProof,
+    FalseRowCount,
     ForkEvidence,
     SignedUpdate,
     TwoUpdates,
@@ -219,11 +219,11 @@ def false_proof(forge: Forge) -> FalseProof:
     return FalseProof(core.chain, core.slot, core.prev, base, entry, seal.signature, file)
 
 
-def false_count(forge: Forge, block: Block) -> FalseCount:
+def false_count(forge: Forge, block: Block) -> FalseRowCount:
     """The author of a candidate, had it said to have learned from more rows than it has."""
     found = signed_update(forge, block, sample_count=ROW_COUNT + 1)
     place = found.chain_id, found.slot, found.parent, found.base
-    return FalseCount(*place, found.entry, found.signature)
+    return FalseRowCount(*place, found.entry, found.signature)
 
 
 def two_updates(forge: Forge, block: Block) -> TwoUpdates:
@@ -336,7 +336,7 @@ def files(forge: Forge, chain: Sequence[Block]) -> list[dict[str, Any]]:
 
 def _chain_of(evidence: Evidence) -> Digest:
     match evidence:
-        case ForkEvidence(first=block) | OtherUpdate(collection=block):
+        case ForkEvidence(first=block) | FalseOpening(collection=block):
             return block.core.chain
         case (
             FalseClaim(collection=block)
@@ -344,7 +344,7 @@ def _chain_of(evidence: Evidence) -> Digest:
             | FalseShares(collection=block)
         ):
             return block.core.chain
-        case Equivocation() | FalseProof() | FalseCount():
+        case Equivocation() | FalseProof() | FalseRowCount():
             return evidence.chain_id
         case TwoUpdates(first=first):
             return first.chain_id

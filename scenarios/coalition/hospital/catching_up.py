@@ -11,7 +11,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger import chain
-from tclearn.ledger.authority import Authority, authority, check_seal
+from tclearn.ledger.authority import SealContext, authority, check_seal
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.evidence.judgement import check_exhibit
 from tclearn.ledger.format.block import Block, RecordType, decode_block, files_of
@@ -141,7 +141,7 @@ def check_files(
 
 
 def _check_seal(
-    block: Block, value: Digest, known: Authority, leader: NodeId, verifier: Verifier
+    block: Block, value: Digest, known: SealContext, leader: NodeId, verifier: Verifier
 ) -> None:
     for each in check_seal(block, value, known, leader):
         match each:

@@ -10,8 +10,8 @@ from tclearn.ledger.evidence.files import Opening
 from tclearn.ledger.evidence.judgement import (
     Equivocation,
     Evidence,
-    FalseCount,
     FalseProof,
+    FalseRowCount,
     ForkEvidence,
 )
 from tclearn.ledger.format.block import Block, RecordType
@@ -108,7 +108,7 @@ class RunMonitor:
         (culprit,), slot, kind = conviction.culprits, conviction.slot, conviction.misconduct.value
         if isinstance(evidence, Equivocation):
             kind = kind_of(evidence.first.statement)
-        elif isinstance(evidence, FalseProof | FalseCount):
+        elif isinstance(evidence, FalseProof | FalseRowCount):
             kind = "proof" if isinstance(evidence, FalseProof) else kind
             self.recorder.updates.refused(instance, slot, evidence.entry)
         elif isinstance(evidence, Opening) and self.secrecy is not None:

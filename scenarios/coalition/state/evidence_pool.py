@@ -18,8 +18,8 @@ from tclearn.ledger.evidence.files import Opening, attested
 from tclearn.ledger.evidence.judgement import (
     Equivocation,
     Evidence,
-    FalseCount,
     FalseProof,
+    FalseRowCount,
     SignedUpdate,
     TwoUpdates,
     check_exhibit,
@@ -73,7 +73,7 @@ class EvidencePool:
         body = self._genesis.core.body
         committed = body.row_counts if isinstance(body, Genesis) else {}
         if entry.sample_count > committed.get(entry.author, 0):
-            self._keep(entry.author, FalseCount(*signed))
+            self._keep(entry.author, FalseRowCount(*signed))
         else:
             self._keep(entry.author, FalseProof(*signed, message.proof))
 
