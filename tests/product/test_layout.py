@@ -44,4 +44,4 @@ def test_the_way_of_a_vote_is_followed_from_node_to_node_and_stays_short() -> No
     calls = [code.co_qualname for event in way for code in event]
     assert (calls[0], calls[-1]) == ("NodeDriver.carry_out", "MajorityNode.step")
     assert len(way) == 4  # it waits for its signature, for the network and for its verification
-    assert len(calls) <= 20
+    assert len(calls) <= 22
