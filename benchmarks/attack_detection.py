@@ -112,7 +112,15 @@ def attacked(
     dataset: Dataset, rounds: Sequence[int], seed: int
 ) -> Iterator[tuple[int, Attack | None, bool, Reason]]:
     """Every attack in every given round: whether it was refused, and the commonest judgement."""
-    cohort = split(dataset, HOSPITAL_COUNT, Iid(), global_ppm=200_000, local_ppm=250_000, seed=seed)
+    cohort = split(
+        dataset,
+        HOSPITAL_COUNT,
+        Iid(),
+        global_ppm=200_000,
+        local_ppm=250_000,
+        test_ppm=200_000,
+        seed=seed,
+    )
     coalition = Coalition(cohort, initial_weights(MODEL, seed))
     for turn in range(max(rounds)):
         chance = 1000 * seed + turn

@@ -5,7 +5,7 @@ from typing import Any
 
 from tclearn.ledger.errors import StoreError
 
-from ..studies.measures import BESIDE
+from ..studies.measures import baselines_in
 from ..studies.results import StudyResults
 from ..studies.store import RESULTS_FILE, SUMMARY_FILE, read_json
 from ..text.words import percent, plural
@@ -180,25 +180,28 @@ def _cells(results: Mapping[str, Any]) -> Part:
     if not cells:
         return Absent("Cells", "none is done")
     names = [name for name, _ in axes_of(results)]
-    beside = BESIDE.get(results["question"].get("of"), {})
+    beside = baselines_in(results)
+    paired = ("paired difference", "its interval") if all("difference" in c for c in cells) else ()
     rows = []
     for each in cells[:CELLS_MAX]:
         estimate = each["estimate"]
         scale = scale_of(estimate["of"], results["question"]["kind"])
         value, ends, theory = estimate_words(estimate, scale)
+        gap = estimate_words({**estimate, **each["difference"]}, scale)[:2] if paired else ()
         rows.append(
             (
                 *(Cell(value_words(each["axes"].get(name))) for name in names),
                 Cell(scale.axis.title),
                 Cell(value, number=True),
                 Cell(ends, number=True),
+                *(Cell(words, number=True) for words in gap),
                 *(Cell(_mean(each["measures"], name), number=True) for name in beside),
                 Cell(theory, number=True),
                 Cell(str(each["replications"]), number=True),
             )
         )
     about = f"The first {CELLS_MAX} of {len(cells)}." if len(cells) > CELLS_MAX else ""
-    heads = ("measure", "value", "interval", *beside.values(), "theory", "replications")
+    heads = ("measure", "value", "interval", *paired, *beside.values(), "theory", "replications")
     return Table("cells", "", about, (*names, *heads), tuple(rows), filtered=True)
 
 

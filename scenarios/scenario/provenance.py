@@ -6,7 +6,7 @@ fault. A run binds itself to them in its genesis, a study in its identity.
 
 import os
 import platform
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 from importlib.metadata import version
@@ -56,7 +56,12 @@ def environment(*, learning: bool = True) -> Mapping[str, str]:
 @cache
 def sources() -> Digest:
     """Digest of the modules of tclearn: the path and content of each."""
-    return digest("tclearn/sources/v1", [list(each) for each in sorted(_modules())])
+    return digest_of_modules(_modules())
+
+
+def digest_of_modules(modules: Iterable[tuple[str, Digest]]) -> Digest:
+    """Digest of modules, each given by its path and its SHA-256."""
+    return digest("tclearn/sources/v1", [list(each) for each in sorted(modules)])
 
 
 def _modules() -> Iterator[tuple[str, Digest]]:

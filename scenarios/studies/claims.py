@@ -104,6 +104,9 @@ class Expectation(Section):
     """Of rates: that what was seen goes with theory's exact rate, wherever it says one, with a
     confidence of 99 % in all cells together."""
 
+    means: Literal["theory"] | None = None
+    """That every mean of `least_deposit` or `attack_cost` equals its closed form."""
+
     where: Where = Field(default={})
     """Of cells: which are meant, by their axes; all if absent."""
 
@@ -150,6 +153,9 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
         elif expected.rates is not None:
             if question not in ("rate", "threshold"):
                 yield (*path, "rates"), f"belongs to rates, found a {question}"
+        elif expected.means is not None:
+            if question != "mean":
+                yield (*path, "means"), f"belongs to means, found a {question}"
         elif not set(told) & set(_COMPARISONS):
             yield (
                 path,

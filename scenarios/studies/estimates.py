@@ -19,7 +19,7 @@ from .statistics import (
     rate_interval,
     rate_sequence,
 )
-from .theory import chance_theory, healed, rate_theory
+from .theory import theory_of
 
 Rows = Sequence[Mapping[str, Any]]
 """The replications of a cell, in order."""
@@ -99,7 +99,11 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[
             theory = theory_of(cell)
         case "mean":
             numbers = _numbers(row[question.of] for row in rows)
-            return {"of": question.of, **mean_of(question.of, cell, numbers), "theory": None}
+            return {
+                "of": question.of,
+                **mean_of(question.of, cell, numbers),
+                "theory": theory_of(cell),
+            }
         case "difference":
             value, interval = difference(question.of, cell, rows, others)
         case _:
@@ -162,28 +166,6 @@ def rate_of(of: str, question: Question, hits: int, count: int, *, sequential: b
     if of in SAFETY or question.method == "clopper-pearson":
         return rate_interval(hits, count, question.confidence, "clopper-pearson")
     return rate_interval(hits, count, question.confidence, "wilson")
-
-
-def theory_of(cell: Cell) -> float | None:
-    """Return the rate that theory says; None where it says nothing."""
-    task, question = cell.task, cell.question
-    unknown = task.fault is None and not task.adversaries
-    if unknown or task.fidelity != "protocol" or question.status != "held":
-        return None
-    from ..agreement.trial import Verdicts
-
-    verdicts = Verdicts(task.good_ppm, task.poisoned_ppm)
-    if task.chance is not None:
-        fault = task.fault or {}
-        return chance_theory(healed(task), question.of, fault, task.chance, verdicts)
-    return rate_theory(
-        healed(task),
-        question.of,
-        task.fault,
-        task.faulty,
-        placement=task.placement,
-        verdicts=verdicts,
-    )
 
 
 def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[str, Any]:

@@ -96,8 +96,8 @@ class Family:
 
     @property
     def size(self) -> int:
-        """How many hospitals there are."""
-        return len(self.task.scenario.hospitals)
+        """How many hospitals there are, or groups of them if `faulty` counts groups."""
+        return len(self.task.groups)
 
     @property
     def error(self) -> float:

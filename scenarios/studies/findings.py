@@ -1,6 +1,7 @@
 """What the author of a study expects, against what came out: each a sentence, met or not."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from math import isclose
 from typing import Any, Final, Literal
 
 from ..scenario.units import PPM
@@ -32,6 +33,8 @@ def judged(
 def _judged(expected: Expectation, results: Results, paired: Paired) -> dict[str, Any]:
     if expected.rates is not None:
         sentence, met, found = _of_rates(expected.where, results)
+    elif expected.means is not None:
+        sentence, met, found = _of_means(expected.where, results)
     elif expected.thresholds is None:
         sentence, met, found = _of_cells(expected, results, paired)
     elif isinstance(expected.thresholds, ThresholdClaim):
@@ -68,18 +71,35 @@ _DOUBT: Final = 0.01
 
 
 def _of_rates(where: Mapping[str, Any], results: Results) -> _Judgement:
-    """What was seen of each rate is not too unlikely under theory's."""
-    sentence = f"every rate{_where(where)} goes with theory's"
+    """No observed rate is too unlikely under theory's."""
+    return _of_estimates(
+        "rate", where, results, lambda cell, count: _chance(cell) >= _DOUBT / count
+    )
+
+
+def _of_means(where: Mapping[str, Any], results: Results) -> _Judgement:
+    def fits(cell: Results, _: int) -> bool:
+        found = cell["estimate"]
+        complete = cell["measures"][found["of"]]["count"] == cell["replications"]
+        return bool(complete) and isclose(found["value"], found["theory"], abs_tol=1e-9)
+
+    return _of_estimates("mean", where, results, fits)
+
+
+def _of_estimates(
+    what: str, where: Mapping[str, Any], results: Results, fits: Callable[[Results, int], bool]
+) -> _Judgement:
+    """Compare cells with theory; `fits` takes a cell, and how many are compared."""
+    sentence = f"every {what}{_where(where)} matches theory"
     chosen = [each for each in results["cells"] if matches(each["axes"], where)]
     compared = [each for each in chosen if each["estimate"]["theory"] is not None]
     if not compared:
         return sentence, False, "theory says nothing of any of them"
-    apart = [each for each in compared if _chance(each) < _DOUBT / len(compared)]
+    apart = [(_cell(each), each["estimate"]) for each in compared if not fits(each, len(compared))]
     if apart:
         shown = [
-            f"{_cell(each)}: {each['estimate']['value']:.1%}, in theory "
-            f"{each['estimate']['theory']:.1%}"
-            for each in apart[:SHOWN_MAX]
+            f"{cell}: {_value(it['value'], it['of'])}, in theory {_value(it['theory'], it['of'])}"
+            for cell, it in apart[:SHOWN_MAX]
         ]
         return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
     found = f"{len(compared)} of {len(compared)} do"

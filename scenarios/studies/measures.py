@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 from ..runtime.payload import Purpose, Work
 from ..scenario.units import PPM
@@ -105,6 +105,10 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "end_us": _number("us", _PROTOCOL, "when it ended, in simulated time"),
         "culprits": _number("", _PROTOCOL, "hospitals that two statements of theirs convict"),
         "wrongly_convicted": _number("", _PROTOCOL, "honest ones among them"),
+        "attack_cost": _number("", _PROTOCOL, "what the fork cost, by `faulty.incentives`"),
+        "least_deposit": _number(
+            "", _PROTOCOL, "the least deposit at which the attack does not pay"
+        ),
         "chain": _status(_FULL, "every honest replica is one unbroken chain"),
         "containment": _status(_LEARNING, "no poisoned update is part of an accepted model"),
         "first_score": _number("ppm", _LEARNING, "score of the first model on G"),
@@ -190,6 +194,16 @@ BESIDE: Final[Mapping[str, Mapping[str, str]]] = MappingProxyType(
 
 SAFETY: Final = frozenset({"agreement", "validity", "consistency", "accountability", "chain"})
 """Properties that one violation breaks, however rare: no rate is low enough."""
+
+
+def baselines_in(results: Mapping[str, Any]) -> Mapping[str, str]:
+    """The part of `BESIDE` that the results of a study have; older ones lack a baseline."""
+    beside = BESIDE.get(results["question"].get("of"), {})
+    return {
+        of: heading
+        for of, heading in beside.items()
+        if all(of in cell["measures"] for cell in results["cells"])
+    }
 
 
 def upper_bound(of: str) -> float | None:

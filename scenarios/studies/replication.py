@@ -14,6 +14,7 @@ from ..runtime.directory import MemoryRun
 from ..runtime.findings import Finding, Status
 from ..scenario.faults import hospital_of
 from ..scenario.scenario import Scenario
+from .incentives import PRICED
 from .judgement import judged
 from .measures import Row, measures_of
 
@@ -54,6 +55,7 @@ def measured(trial: Trial, outcome: TrialOutcome) -> Row:
         "end_us": outcome.end_us,
         "culprits": len(outcome.culprits),
         "wrongly_convicted": len(outcome.wrongly_convicted),
+        **dict.fromkeys(PRICED),  # a cell with incentives fills these in
     }
 
 

@@ -63,6 +63,7 @@ class StudyResults(Displayable):
         for cell in self.summary["cells"]:
             row = {"cell": cell["id"], **cell["axes"], "replications": cell["replications"]}
             row |= cell["estimate"]
+            row |= {f"difference.{key}": each for key, each in cell.get("difference", {}).items()}
             for name, values in cell["measures"].items():
                 row |= {f"{name}.{key}": value for key, value in values.items()}
             rows.append(row)

@@ -1,6 +1,6 @@
 """Intervals for rates, means and quantiles, and the search for a threshold.
 
-Intervals of a fixed number of replications are scipy's. What stops a study early, or steers a
+What stops a study early, or steers a
 bisection, looks at the data again and again: it goes by a confidence *sequence*, which holds the
 true rate at all times at once, so that the moment of stopping may depend on what was seen.
 Sources: Wilson 1927; Clopper and Pearson 1934; Robbins, Statistical Methods Related to the Law of
@@ -21,11 +21,6 @@ RateMethod = Literal["wilson", "clopper-pearson"]
 
 Decision = Literal["held", "broken"]
 """What is found at a probe: whether the property holds with more than a given rate, or less."""
-
-_METHODS: Final[Mapping[RateMethod, Literal["wilson", "exact"]]] = {
-    "wilson": "wilson",
-    "clopper-pearson": "exact",
-}
 
 _PRIOR: Final = 0.5
 """Both parameters of the beta mixture: Jeffreys's, which is narrow at rates near 0 and 1."""
@@ -66,10 +61,12 @@ def rate_interval(
     _check(held, count, confidence)
     if count == 0:
         return Interval(0.0, 1.0)
-    from scipy.stats import binomtest  # a second to load: where it is used
-
-    found = binomtest(held, count).proportion_ci(confidence, method=_METHODS[method])
-    return Interval(float(found.low), float(found.high))
+    if method == "wilson":
+        return _wilson(held / count, count, confidence)
+    one_side = (1 + confidence) / 2
+    return Interval(
+        1 - highest_rate(count - held, count, one_side), highest_rate(held, count, one_side)
+    )
 
 
 def highest_rate(seen: int, count: int, confidence: float) -> float:
@@ -198,12 +195,12 @@ def mean_interval(
         unseen = highest_rate(0, len(values), (1 + confidence) / 2)
         return Interval(first * (1 - unseen), first + (most - first) * unseen)
     import numpy as np
-    from scipy.stats import t
+    from scipy.special import stdtrit  # scipy.stats takes a second and 50 MB to load
 
     taken = np.asarray(values, dtype=np.float64)
     middle = float(taken.mean())
     error = float(taken.std(ddof=1)) * sqrt(1 / len(values) + reuse)
-    spread = float(t.ppf((1 + confidence) / 2, len(values) - 1)) * error
+    spread = float(stdtrit(len(values) - 1, (1 + confidence) / 2)) * error
     if most is None:
         return Interval(middle - spread, middle + spread)
     return Interval(max(0.0, middle - spread), min(most, middle + spread))
@@ -362,7 +359,8 @@ def _wilson(rate: float, count: float, confidence: float) -> Interval:
     middle = rate + z * z / (2 * count)
     spread = z * sqrt(rate * (1 - rate) / count + z * z / (4 * count * count))
     scale = 1 + z * z / count
-    return Interval(max(0.0, (middle - spread) / scale), min(1.0, (middle + spread) / scale))
+    low, high = (middle - spread) / scale, (middle + spread) / scale
+    return Interval(0.0 if rate == 0 else low, 1.0 if rate == 1 else high)
 
 
 def _edge(held: int, count: int, bound: float, outside: float, inside: float) -> float:

@@ -8,7 +8,7 @@ from ..text.parts import Part, Span, Table, Text, bad, dim, expectation, good, u
 from ..text.shell import command_line, shell_word
 from ..text.words import or_dash
 from .axes import named
-from .measures import BESIDE, MEASURES
+from .measures import MEASURES, baselines_in
 
 VIOLATION_COUNT_MAX = 8
 """The most cells with violations that are named."""
@@ -80,10 +80,22 @@ def _worst(results: Mapping[str, Any]) -> Table:
     axis = results["question"]["worst_over"]
     names = [each["name"] for each in results["axes"] if each["name"] != axis]
     rows = [
-        (*(_label(each["axes"][name]) for name in (*names, axis)), value(each["value"], each["of"]))
+        (
+            *(_label(each["axes"][name]) for name in (*names, axis)),
+            value(each["value"], each["of"]),
+            _interval(each, each["of"]),
+        )
         for each in results["worst"][:ROW_COUNT_MAX]
     ]
-    return Table([*map(_heading, names), f"worst {axis}", results["question"]["of"]], rows)
+    return Table(
+        [
+            *map(_heading, names),
+            f"worst {axis}",
+            results["question"]["of"],
+            "interval, on held-out seeds",
+        ],
+        rows,
+    )
 
 
 def _bound(threshold: Mapping[str, Any]) -> str:
@@ -107,8 +119,10 @@ def _agreement(threshold: Mapping[str, Any]) -> Text:
         verdict = unsure(threshold["note"])
     elif threshold["agrees"] is None:
         return bound
+    elif not threshold["agrees"]:
+        return bad("differs"), f"; {threshold['note']}" if threshold["note"] else ""
     else:
-        verdict = good("agrees") if threshold["agrees"] else bad("differs")
+        verdict = good("agrees")
     return verdict, f"; {bound}" if bound else ""
 
 
@@ -121,20 +135,31 @@ def _cells(results: Mapping[str, Any]) -> Table:
         "difference": f"more than {named(question['against'])}",
     }.get(question["kind"], f"{question['quantile']:.0%} quantile")
     theory = any(cell["estimate"]["theory"] is not None for cell in results["cells"])
-    beside = BESIDE.get(question["of"], {})
+    beside = baselines_in(results)
+    paired = any("difference" in cell for cell in results["cells"])
     columns = [*map(_heading, names), "of", head, f"{question['confidence']:.0%} interval"]
+    columns += [f"minus {named(question['against'])}, paired"] if paired else []
     columns += [*beside.values(), *(["theory"] if theory else []), "replications"]
     rows: list[Sequence[Text]] = []
     for cell in results["cells"][:ROW_COUNT_MAX]:
         found = cell["estimate"]
         of = found["of"]
         row = [*(_label(cell["axes"][name]) for name in names), of, value(found["value"], of)]
-        row.append(f"{value(found['low'], of)} to {value(found['high'], of)}")
+        row.append(_interval(found, of))
+        if paired:
+            gap = cell.get("difference")
+            row.append(f"{value(gap['value'], of)} ({_interval(gap, of)})" if gap else "")
         row += [value(cell["measures"][each]["mean"], each) for each in beside]
         if theory:
             row.append("" if found["theory"] is None else value(found["theory"], of))
         rows.append([*row, Span(str(cell["replications"]), number=True)])
     return Table(columns, rows)
+
+
+def _interval(estimate: Mapping[str, Any], of: str) -> str:
+    if estimate["low"] is None and estimate["high"] is None:
+        return "-"
+    return f"{value(estimate['low'], of)} to {value(estimate['high'], of)}"
 
 
 def value(number: float | None, of: str) -> str:

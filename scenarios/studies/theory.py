@@ -27,11 +27,12 @@ from ..scenario.lies import Bias, Split
 from ..scenario.scenario import Scenario
 from ..scenario.units import PPM
 from .bounds.quorums import Power, Quorums, quorums_of
-from .cell import Task, filled
+from .cell import SPLIT, Task, filled
 from .chance import Chance, survival
 from .errors import StudyError
-from .family import Family
-from .placement import Placement, place, purpose_of
+from .family import Cell, Family, Question
+from .incentives import PRICED
+from .placement import Placement, place, place_groups, purpose_of
 from .statistics import Located
 
 _FAULT: Final[TypeAdapter[Fault]] = TypeAdapter(Fault)
@@ -40,78 +41,26 @@ _CERTAIN: Final = Verdicts()
 """Everybody honest accepts what is good, and refuses what is poisoned."""
 
 
-def threshold_theory(
-    scenario: Scenario,
-    of: str,
-    fault: Mapping[str, object] | None,
-    *,
-    placement: Placement = "last",
-    verdicts: Verdicts = _CERTAIN,
-    level: float = 0.5,
-    first: int = 0,
-    last: int | None = None,
-) -> Located | None:
-    """With how many faulty hospitals a property breaks, as theory has it.
+_Rate = Callable[[int], float | None]
+"""The chance that a property survives a number of faulty hospitals."""
 
-    Args:
-        scenario: Without the faulty hospitals that are searched for.
-        of: The measure: a status.
-        fault: What each faulty hospital does, as in a file, without its name; None if adversaries
-            of a portfolio do whatever they can.
-        placement: Which of them are faulty.
-        verdicts: How likely honest hospitals accept.
-        level: The rate below which it is broken.
-        first: The least number that is looked at.
-        last: The greatest; all but one hospital if absent.
-
-    Returns:
-        The greatest number with which the property still holds and the least with which it is
-        broken, in the range; None where theory says nothing.
-    """
-    rate = _line(scenario, of, fault, placement, verdicts)
-    if rate is None:
-        return None
-    held: int | None = None
-    for count in range(first, (len(scenario.hospitals) - 1 if last is None else last) + 1):
-        found = rate(count)
-        if found is None:
-            return None
-        if found <= level and found < 1:
-            return Located(held, count)
-        held = count
-    return Located(held, None)
+_Rule = Power | Literal["nothing"]
+"""Which power of the faulty hospitals breaks a property."""
 
 
-def rate_theory(
-    scenario: Scenario,
-    of: str,
-    fault: Mapping[str, object] | None,
-    faulty: int,
-    *,
-    placement: Placement = "last",
-    verdicts: Verdicts = _CERTAIN,
-) -> float | None:
-    """The exact chance that a property survives a number of faulty hospitals.
+def family_theory(family: Family) -> Located | None:
+    """Between which of a family's numbers of faulty hospitals theory has its threshold."""
+    question, counts = family.question, family.counts or ()
+    rate = _line_of(family.task, question)
+    return None if rate is None else _located(rate, question.level, min(counts), max(counts))
 
-    It is 0 or 1 unless the faulty ones are placed at random; then it is counted over all placings.
 
-    Args:
-        scenario: Without the faulty hospitals.
-        of: The measure: a status.
-        fault: What each faulty hospital does, as in a file, without its name; None if adversaries
-            of a portfolio do whatever they can.
-        faulty: How many there are.
-        placement: Which.
-        verdicts: How likely honest hospitals accept.
-
-    Returns:
-        None where theory says nothing.
-
-    Raises:
-        StudyError: The fault is none.
-    """
-    rate = _line(scenario, of, fault, placement, verdicts)
-    return None if rate is None else rate(faulty)
+def theory_of(cell: Cell) -> float | None:
+    """The rate of a cell's status, or the mean of a price; None where theory has none."""
+    if cell.question.of in PRICED:
+        return _price(cell.task, cell.question.of)
+    rate = _line_of(cell.task, cell.question)
+    return None if rate is None else rate(cell.task.faulty)
 
 
 def chance_theory(
@@ -136,17 +85,7 @@ def chance_theory(
     Raises:
         StudyError: The fault is none.
     """
-    if not _is_plain(scenario):
-        return None
-    quorums = quorums_of(scenario)
-    parsed = _parsed(fault, scenario)
-    rule: _Rule | None
-    if of == "agreement" and isinstance(parsed, Split):
-        rule = "split"
-    elif of == "agreement":
-        rule = None if _agreement(quorums, parsed) is None else "nothing"
-    else:
-        rule = _rule(scenario, of, quorums, parsed, verdicts)
+    quorums, rule = quorums_of(scenario), _rule_of_given(scenario, of, fault, verdicts)
     if rule is None:
         return None
     return survival(
@@ -167,7 +106,7 @@ def verdicts_hide_forks(scenario: Scenario, of: str) -> bool:
     return of == "agreement" and is_scp and quorums_of(scenario).common is None
 
 
-def healed(task: Task) -> Scenario:
+def _healed(task: Task) -> Scenario:
     """The scenario as theory sees it: a deadline in timeouts does not count the time before GST."""
     scenario = task.scenario
     if task.spare_timeouts is None or scenario.network.gst_us is None:
@@ -180,30 +119,72 @@ def healed(task: Task) -> Scenario:
     return scenario.model_copy(update={"network": network})
 
 
-def family_theory(family: Family) -> Located | None:
-    """Between which of a family's numbers of faulty hospitals theory has its threshold."""
-    task, question = family.task, family.question
+def _located(rate: _Rate, level: float, first: int, last: int) -> Located | None:
+    held: int | None = None
+    for count in range(first, last + 1):
+        found = rate(count)
+        if found is None:
+            return None
+        if found <= level and found < 1:
+            return Located(held, count)
+        held = count
+    return Located(held, None)
+
+
+def _line_of(task: Task, question: Question) -> _Rate | None:
+    """The rate at each number of faulty hospitals, or groups, of a task."""
     unknown = task.fault is None and not task.adversaries
     if unknown or task.fidelity != "protocol" or question.status != "held":
         return None
-    counts = family.counts or ()
-    return threshold_theory(
-        healed(task),
-        question.of,
-        task.fault,
-        placement=task.placement,
-        verdicts=Verdicts(task.good_ppm, task.poisoned_ppm),
-        level=question.level,
-        first=min(counts),
-        last=max(counts),
-    )
+    scenario, verdicts = _healed(task), Verdicts(task.good_ppm, task.poisoned_ppm)
+    if (chance := task.chance) is not None:
+        return lambda _: chance_theory(scenario, question.of, task.fault or {}, chance, verdicts)
+    if (by := task.by) is not None:
+        rule = _rule_of_given(scenario, question.of, task.fault or {}, verdicts)
+        if rule is None or task.placement == "random":
+            return None
+
+        def of_groups(count: int) -> float | None:
+            faulty = frozenset(place_groups(count, scenario, by, task.placement))
+            survives = _survives(rule, quorums_of(scenario), faulty)
+            return None if survives is None else float(survives)
+
+        return of_groups
+    rate = _line(scenario, question.of, task.fault, task.placement, verdicts)
+    return None if rate is None else lambda count: rate(_in_time(task, count))
 
 
-_Rate = Callable[[int], float | None]
-"""The chance that a property survives a number of faulty hospitals."""
+def _in_time(task: Task, count: int) -> int:
+    return count if task.corruption is None else min(count, task.corruption.in_time)
 
-_Rule = Power | Literal["nothing"]
-"""Which power of the faulty hospitals breaks a property."""
+
+def _price(task: Task, of: str) -> float | None:
+    """The price of a split by its closed form: m = 2T - n are bribed, and all are convicted."""
+    utilities, quorums = task.incentives, quorums_of(task.scenario)
+    is_split = (task.fault or {}).get("kind") == SPLIT and not (task.by or task.chance)
+    if utilities is None or not is_split or not _is_plain(task.scenario):
+        return None
+    if quorums.common is None or not (needed := quorums.fewest_splitting):
+        return None
+    if _in_time(task, task.faulty) < needed:
+        return None if of == "attack_cost" else 0.0
+    if of == "attack_cost":
+        return needed * (utilities.bribe + utilities.reward + utilities.deposit)
+    return max(0.0, utilities.gain / needed - utilities.bribe - utilities.reward)
+
+
+def _rule_of_given(
+    scenario: Scenario, of: str, fault: Mapping[str, object], verdicts: Verdicts
+) -> _Rule | None:
+    """What breaks a property, if a split cannot choose its own hospitals."""
+    if not _is_plain(scenario):
+        return None
+    quorums, parsed = quorums_of(scenario), _parsed(fault, scenario)
+    if of != "agreement":
+        return _rule(scenario, of, quorums, parsed, verdicts)
+    if isinstance(parsed, Split):
+        return "split"
+    return None if _agreement(quorums, parsed) is None else "nothing"
 
 
 def _line(

@@ -6,11 +6,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .errors import StudyError
-from .estimates import Rows, rate_of, stops_early, theory_of
+from .estimates import Rows, rate_of, stops_early
 from .family import Cell, Family
 from .statistics import Decision, Located, bounds_of, highest_rate
 from .stopping import decision, hits_in
-from .theory import family_theory, verdicts_hide_forks
+from .theory import family_theory, theory_of, verdicts_hide_forks
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +74,7 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
         and verdicts_hide_forks(family.task.scenario, family.question.of)
     ):
         note += "; verdicts count declared quorum sets only: set verdicts.asked to false"
-    size = len(family.task.scenario.hospitals)
+    size = family.size
     return {
         "axes": dict(family.axes),
         "of": family.question.of,

@@ -8,7 +8,7 @@ from tclearn.fl.cohort import Dataset
 from tclearn.fl.cohort.summary import summary
 
 from ..reports.data_dictionary import about, aligned, counts, figures
-from ..scenario.data import division_of
+from ..scenario.data import division_of, drawn_data
 from ..scenario.scenario import Scenario
 from ..scenario.streams import stream_seed
 from ..text.parts import Output
@@ -16,7 +16,10 @@ from ..text.parts import Output
 
 def split_output(scenario: Scenario, dataset: Dataset) -> Output:
     """Show the sets that a run of the scenario works with."""
-    division = division_of(scenario, dataset, stream_seed(scenario.seed, "cohort"))
+    seed = stream_seed(scenario.seed, "cohort")
+    if scenario.data.redraw:
+        dataset = drawn_data(scenario.data, seed)
+    division = division_of(scenario, dataset, seed)
     rows = {"G": division.global_rows, "T": division.test_rows, "root": division.root_rows}
     sets = {key: summary(dataset, each) for key, each in rows.items() if len(each)}
     for hospital, (train, local) in zip(scenario.hospitals, division.hospitals, strict=True):

@@ -1,10 +1,12 @@
 """Small studies for tests, and the files that they leave."""
 
 from concurrent.futures import Future
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.scenarios.studies import replication
 from tclearn.scenarios.studies.bounds.formula import AtLeast
 from tclearn.scenarios.studies.cell import Answer, Task, replications
 from tclearn.scenarios.studies.coordinate import carry_out
@@ -83,6 +85,14 @@ class Nobody:
 def formula_of(quorum_set: QuorumSet) -> AtLeast:
     inner = tuple(map(formula_of, quorum_set.inner_sets))
     return AtLeast(quorum_set.threshold, frozenset(quorum_set.validators), inner)
+
+
+def convict(monkeypatch, culprits_of):
+    """Break forensics: each run convicts the hospitals that a function of its trial names."""
+    sound = replication.run_trial
+    monkeypatch.setattr(
+        replication, "run_trial", lambda trial: replace(sound(trial), culprits=culprits_of(trial))
+    )
 
 
 def planned(text: str = SMALL, *overrides: str) -> Plan:

@@ -30,6 +30,9 @@ REDUCED: dict[str, tuple[str, ...]] = {
         "sweep.time_limit=[10 min]",
         "replications=12",
     ),
+    "rational-hospitals": ("sweep.hospitals=[7]", "faulty.count=[2, 4]", "replications=1"),
+    "weighted-votes": ("sweep.protocol.name=[pbft]", "replications=2"),
+    "gradual-corruption": ("sweep.hospitals=[7]", "replications=2"),
     "adaptive": ("faulty.count=[5]", "replications=10"),
 }
 """Overrides that make a study a matter of seconds."""

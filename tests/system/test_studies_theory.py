@@ -1,7 +1,7 @@
 """Theory against counting by hand, and against what really happens at f and f + 1."""
 
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import astuple, replace
 from itertools import combinations, pairwise
 from typing import Any
 
@@ -17,11 +17,13 @@ from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.studies.bounds.formula import AtLeast, satisfying_counts
 from tclearn.scenarios.studies.bounds.quorums import Quorums, quorums_of
 from tclearn.scenarios.studies.bounds.search import Subsets, least_overlap
+from tclearn.scenarios.studies.cell import Task
 from tclearn.scenarios.studies.errors import StudyError
+from tclearn.scenarios.studies.family import Family, Question
 from tclearn.scenarios.studies.placement import Placement, place, purpose_of
 from tclearn.scenarios.studies.replication import protocol_row
 from tclearn.scenarios.studies.statistics import Located
-from tclearn.scenarios.studies.theory import rate_theory, threshold_theory
+from tclearn.scenarios.studies.theory import family_theory, theory_of
 from tests.system.studies import formula_of
 from tests.system.trials import VOTING
 
@@ -46,6 +48,22 @@ def organisations(threshold: int, count: int, inner: int, size: int, **more: Any
         **more.pop("protocol", {}),
     }
     return scenario([name for group in groups for name in group], protocol=protocol, **more)
+
+
+def family(base, of, fault, *, placement="last", verdicts=None, level=0.5, first=0, last=None):
+    chances = astuple(verdicts or Verdicts())
+    task = Task("protocol", base, 0, fault, 0, placement, *chances)
+    counts = tuple(range(first, len(base.hospitals) if last is None else last + 1))
+    question = Question("threshold", of, "held", 0.5, level, 0.95, "wilson", "every")
+    return Family(1, {}, task, counts, question)
+
+
+def threshold_theory(base, of, fault, **more):
+    return family_theory(family(base, of, fault, **more))
+
+
+def rate_theory(base, of, fault, faulty, **more):
+    return theory_of(family(base, of, fault, **more).cell(faulty))
 
 
 def with_faulty(base: Scenario, fault: Mapping[str, Any], chosen: tuple[NodeId, ...]) -> Scenario:

@@ -3,11 +3,10 @@
 import pytest
 
 from tclearn.consensus.quorums.sets import QuorumSet
-from tclearn.scenarios.agreement import run as trials
 from tclearn.scenarios.scenario import quorum_sets
 from tclearn.scenarios.studies.cell import scenario_of, trial_at
 from tests.places import ROOT
-from tests.system.studies import Here, planned, run
+from tests.system.studies import Here, convict, planned, run
 
 SPLIT = """
 study: split
@@ -54,7 +53,7 @@ def test_a_fork_beyond_the_bound_is_expected(tmp_path):
 
 
 def test_convicting_an_honest_hospital_fails_beyond_the_bound_too(monkeypatch, tmp_path):
-    monkeypatch.setattr(trials, "culprits", lambda trial, *_: frozenset(trial.hospitals))
+    convict(monkeypatch, lambda trial, *_: frozenset(trial.hospitals))
     results = run(planned(SPLIT, MESSAGES, "faulty.count=[4]"), Here(), tmp_path)
     assert not results["as_expected"]
     assert results["expectations"][0]["found"].endswith("--show 0001-f004 0")
