@@ -3,7 +3,6 @@
 import signal
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
-from itertools import count
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
@@ -15,6 +14,7 @@ from ..runs.running import run
 from ..runs.words import repeating, without_places
 from ..scenario.given import Source, checked, document_given, is_text, misfit, name_given
 from ..scenario.own_objects import Settings, as_typed
+from ..system.directories import numbered
 from ..system.signals import Stop, say, stop_on_signal
 from ..text.shell import command_line, shell_word
 
@@ -76,12 +76,12 @@ def _stopping() -> AbstractContextManager[Stop]:
 
 
 def _free(place: Path, suffixes: Sequence[str]) -> Path:
-    """This folder, or the first with a number that is free, and so are the files beside it."""
-    for number in count(1):
-        path = place if number == 1 else place.with_name(f"{place.name}-{number}")
-        if not any(_is_taken(Path(f"{path}{suffix}")) for suffix in suffixes):
-            return path
-    raise AssertionError("there is always another number")
+    """The first numbered folder that is free, together with the files next to it."""
+    return next(
+        path
+        for path in numbered(place)
+        if not any(_is_taken(Path(f"{path}{suffix}")) for suffix in suffixes)
+    )
 
 
 def _is_taken(path: Path) -> bool:

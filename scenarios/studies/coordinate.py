@@ -7,8 +7,8 @@ progress alone. What is decided is decided by ``work``; here is only who compute
 from collections.abc import Callable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
-from typing import Final
 
+from ..system.workers import POLL_S
 from .axes import named
 from .cell import Answer, check_versions, versions
 from .engines.engine import Engine
@@ -17,9 +17,6 @@ from .family import Cell
 from .plan import Plan
 from .store import StudyDirectory
 from .work import Batch, Job, Source, job_of, sources_of
-
-POLL_S: Final = 0.2
-"""How often a signal is looked for while workers compute, in seconds."""
 
 
 class Progress:

@@ -14,12 +14,13 @@ from typing import Any
 from tclearn.ledger.errors import StoreError
 
 from ..errors import shown
-from ..runtime.directory import check_writable
 from ..scenario.permission import code_is_allowed
+from ..system.directories import numbered
 from ..text.shell import command_line, shell_word
 from .cell import versions
 from .coordinate import Progress, carry_out
-from .engines.engine import EngineName, WorkersLost, choose
+from .engines.choice import choose
+from .engines.engine import EngineName, WorkersLost
 from .errors import StudyError
 from .identity import differences, identity_of
 from .plan import Plan
@@ -96,7 +97,7 @@ def run_study(
         StudyError: The directory holds another study, or a replication failed.
         StoreError: The directory cannot be written, or another process is writing it.
     """
-    check_writable(out or STUDIES_FOLDER)
+    StudyDirectory(out or STUDIES_FOLDER).check_writable()
     study, identity = planned.study, identity_of(planned)
     record = StudyRecord(
         study=study.name,
@@ -156,10 +157,8 @@ def _restart(out: Path | None, repeat: str) -> str:
     """The command that starts the study in a free directory."""
     if out is None:
         return repeat
-    number = 2
-    while Path(f"{out}-{number}").exists():
-        number += 1
-    return f"{repeat} --out {shell_word(f'{out}-{number}')}"
+    free = next(path for path in numbered(out) if not path.exists())
+    return f"{repeat} --out {shell_word(str(free))}"
 
 
 def _resumed(out: Path | None, planned: Plan, record: StudyRecord) -> StudyDirectory:

@@ -13,13 +13,15 @@ import os
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import takewhile
 from pathlib import Path
 from typing import Any, Final, Self
 
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import StoreError
-from tclearn.ledger.storage.durability import FILE_MODE, open_regular, replace_file
+from tclearn.ledger.storage.durability import FILE_MODE, open_regular
 
+from ..system.directories import REMEDY, ResultDirectory, numbered
 from .cell import encoded, replication_seed
 from .errors import StudyError
 from .family import Cell
@@ -42,18 +44,15 @@ CELL_SIZE_MAX: Final = 2**30
 """The largest file of a cell, in bytes."""
 SUMMARY_SIZE_MAX: Final = 2**26
 """The largest summary or results, in bytes."""
-DEFAULT_COUNT_MAX: Final = 10_000
-"""Studies of one name that get a directory of their own below the default folder."""
-
-_REMEDY: Final = "give another directory with --out"
 
 
-class StudyDirectory:
+class StudyDirectory(ResultDirectory):
     """Paths of a study, and what is in them; made by one of the functions below."""
 
+    kind = "study"
+
     def __init__(self, path: Path) -> None:
-        self.path = path
-        """The study."""
+        super().__init__(path)
         self.cells = path / CELLS_FOLDER
         """Cells that are done."""
         self.parts = path / PARTS_FOLDER
@@ -72,20 +71,20 @@ class StudyDirectory:
         Raises:
             StoreError: Another process holds it, or it cannot be made.
         """
-        try:
+        with self.writing():
             self.cells.mkdir(parents=True, exist_ok=True)
             self.parts.mkdir(exist_ok=True)
             file = self.path / LOCK_FILE
             self._lock = os.open(file, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, FILE_MODE)
-            fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            self.release()
-            raise StoreError(
-                f"{self.path} is being written by another process; wait for it, or {_REMEDY}"
-            ) from None
-        except OSError as error:
-            self.release()
-            raise cannot_write(self.path, error) from None
+            try:
+                fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except OSError as error:
+                self.release()
+                if not isinstance(error, BlockingIOError):
+                    raise
+                raise StoreError(
+                    f"{self.path} is being written by another process; wait for it, or {REMEDY}"
+                ) from None
 
     def release(self) -> None:
         """Let other processes write it; safe to call again."""
@@ -93,16 +92,11 @@ class StudyDirectory:
             os.close(self._lock)
             self._lock = -1
 
-    def write(self, name: str, content: bytes) -> None:
-        """Replace a file.
-
-        Raises:
-            StoreError: It cannot be written.
-        """
-        try:
-            replace_file(self.path / name, content)
-        except OSError as error:
-            raise cannot_write(self.path, error) from None
+    def occupied(self, entry: str) -> Exception:
+        """Return the error for a directory that is not empty."""
+        if (self.path / SUMMARY_FILE).exists():
+            return StudyError(f"{self.path} holds a study; go on with it by --resume, or {REMEDY}")
+        return StudyError(f"{self.path} holds other files ({entry}); {REMEDY}")
 
     def keep_code(self, files: Mapping[str, bytes]) -> None:
         """Keep the Python files of users by their names; of one name, with their digests before it.
@@ -110,12 +104,6 @@ class StudyDirectory:
         Raises:
             StoreError: They cannot be written.
         """
-        if not files:
-            return
-        try:
-            (self.path / INPUTS_FOLDER).mkdir(exist_ok=True)
-        except OSError as error:
-            raise cannot_write(self.path, error) from None
         names = Counter(Path(file).name for file in files)
         for file, content in files.items():
             name = Path(file).name
@@ -146,13 +134,9 @@ class StudyDirectory:
         Raises:
             StoreError: They cannot be written.
         """
-        path = self._part(cell)
-        try:
-            with path.open("ab") as file:
-                first = b"" if file.tell() else header(cell, identity)
-                file.write(first + b"".join(lines))
-        except OSError as error:
-            raise cannot_write(self.path, error) from None
+        with self.writing(), self._part(cell).open("ab") as file:
+            first = b"" if file.tell() else header(cell, identity)
+            file.write(first + b"".join(lines))
 
     def done(self, cell: Cell, identity: str) -> tuple[bytes, ...] | None:
         """The lines of a cell that is done; None if it is not.
@@ -216,40 +200,17 @@ def header(cell: Cell, identity: str) -> bytes:
 
 
 def new_directory(out: Path | None, parent: Path, study: str) -> StudyDirectory:
-    """Make a directory for a study, and hold it: ``out``, or its name with the next number.
-
-    Raises:
-        StoreError: There is something in it already, or it cannot be made.
-    """
-    if out is not None:
-        directory = StudyDirectory(out)
-        _check_free(out)
-        directory.take()
-        return directory
-    for number in range(1, DEFAULT_COUNT_MAX + 1):
-        path = parent / _numbered(study, number)
-        try:
-            path.mkdir(parents=True)
-        except FileExistsError:
-            continue  # another study's, perhaps one that started a moment ago
-        except OSError as error:
-            raise cannot_write(path, error) from None
-        directory = StudyDirectory(path)
-        directory.take()
-        return directory
-    raise StoreError(f"{parent} holds {DEFAULT_COUNT_MAX} studies {study}; {_REMEDY}")
+    """Create and lock the directory of a study: `out`, or the next free one in `parent`."""
+    directory = StudyDirectory(out) if out else StudyDirectory.next_free(parent / study)
+    directory.check_free()
+    directory.take()
+    return directory
 
 
 def existing(out: Path | None, parent: Path, study: str) -> Iterator[StudyDirectory]:
-    """Yield the directories that a study may be resumed in, the newest number first."""
-    if out is not None:
-        yield StudyDirectory(out)
-        return
-    last = 0
-    while last < DEFAULT_COUNT_MAX and (parent / _numbered(study, last + 1)).exists():
-        last += 1
-    for number in range(last, 0, -1):
-        yield StudyDirectory(parent / _numbered(study, number))
+    """Yield the directories in which a study may be resumed, the highest number first."""
+    paths = [out] if out else list(takewhile(Path.exists, numbered(parent / study)))
+    return map(StudyDirectory, reversed(paths))
 
 
 def read_json(path: Path) -> dict[str, Any] | None:
@@ -273,27 +234,6 @@ def read_json(path: Path) -> dict[str, Any] | None:
 def as_json(value: Mapping[str, Any]) -> bytes:
     """Return an object as a file for people, too."""
     return (json.dumps(value, indent=2, allow_nan=False) + "\n").encode()
-
-
-def cannot_write(path: Path, error: OSError) -> StoreError:
-    """Return the error of a directory that cannot be written."""
-    return StoreError(f"cannot write the study {path}: {error.strerror}; {_REMEDY}")
-
-
-def _numbered(study: str, number: int) -> str:
-    return study if number == 1 else f"{study}-{number}"
-
-
-def _check_free(path: Path) -> None:
-    try:
-        found = next(path.iterdir(), None) if path.exists() else None
-    except OSError as error:
-        raise cannot_write(path, error) from None
-    if found is None:
-        return
-    if (path / SUMMARY_FILE).exists():
-        raise StudyError(f"{path} holds a study; go on with it by --resume, or {_REMEDY}")
-    raise StudyError(f"{path} holds other files ({found.name}); {_REMEDY}")
 
 
 def _read(path: Path, size_max: int = CELL_SIZE_MAX) -> bytes | None:

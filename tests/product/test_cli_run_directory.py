@@ -11,7 +11,7 @@ import pytest
 from tclearn.ledger.errors import StoreError
 from tclearn.scenarios.cli.main import fail
 from tclearn.scenarios.cli.output import OutputError, ReaderGone, console, show
-from tclearn.scenarios.runtime.directory import RunDirectory, check_writable, make_default_directory
+from tclearn.scenarios.runtime.directory import RunDirectory
 from tclearn.scenarios.text.parts import Output, Verbatim
 
 
@@ -42,7 +42,7 @@ def test_of_two_runs_that_start_at_once_one_gets_the_directory(
 
 
 def test_runs_without_a_name_are_numbered(tmp_path: Path) -> None:
-    made = [make_default_directory(tmp_path / "runs", "x").name for _ in range(3)]
+    made = [RunDirectory.next_free(tmp_path / "runs" / "x").path.name for _ in range(3)]
     assert made == ["x", "x-2", "x-3"]
 
 
@@ -55,16 +55,16 @@ def test_a_directory_that_cannot_be_made_is_a_sentence(
     with pytest.raises(StoreError, match=reason):
         RunDirectory(tmp_path / "x").create("", {})
     with pytest.raises(StoreError, match=reason):
-        make_default_directory(tmp_path, "x")
+        RunDirectory.next_free(tmp_path / "x")
 
 
 def test_a_folder_that_may_not_be_written_is_refused_before_anything_is_loaded(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    check_writable(tmp_path / "a" / "b")
+    RunDirectory(tmp_path / "a" / "b").check_writable()
     monkeypatch.setattr("os.access", lambda *_: False)
     with pytest.raises(StoreError, match=f"no permission to write in {tmp_path}; give another"):
-        check_writable(tmp_path / "a" / "b")
+        RunDirectory(tmp_path / "a" / "b").check_writable()
 
 
 def test_a_failure_that_cannot_be_written_down_keeps_the_first_summary(
@@ -73,10 +73,11 @@ def test_a_failure_that_cannot_be_written_down_keeps_the_first_summary(
     directory = RunDirectory(tmp_path)
     directory.create("scenario: x\n", {"status": "running"})
     monkeypatch.setattr("os.fsync", refusing(errno.ENOSPC))
-    directory.write_failure({"status": "running"}, "the disk is full")
+    with pytest.raises(StoreError, match="No space left"):
+        directory.write_summary({"status": "failed"})
     assert '"running"' in (tmp_path / "run.json").read_text()
     monkeypatch.undo()
-    directory.write_failure({"status": "running"}, "the disk is full")
+    directory.write_summary({"status": "failed"})
     assert '"failed"' in (tmp_path / "run.json").read_text()
 
 

@@ -13,7 +13,7 @@ from tclearn.scenarios.cli.commands.studies import calibrate as calibrate_comman
 from tclearn.scenarios.cli.output import show
 from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.studies.calibration import measure
-from tclearn.scenarios.studies.calibration.measure import RUNS_MAX, calibrate, usable_cores
+from tclearn.scenarios.studies.calibration.measure import RUNS_MAX, calibrate
 from tclearn.scenarios.studies.calibration.result import (
     Calibration,
     chance_of,
@@ -156,7 +156,6 @@ def test_the_number_of_processes_changes_nothing() -> None:
     several = calibrate(base, 3, 2, done.append)
     assert several == calibrate(base, 3, 1)
     assert done[-1] == 3
-    assert usable_cores() >= 1
 
 
 # Files
@@ -282,5 +281,5 @@ def test_an_interrupted_calibration_writes_nothing(
     assert not out.exists()
     found = capfd.readouterr()
     assert found.out == ""
-    assert "stopping; the runs under way end first" in found.err
+    assert "stopping the calibration" in found.err
     assert "interrupted; nothing was written" in found.err

@@ -21,7 +21,8 @@ from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import StoreError
 from tclearn.scenarios.studies.cell import Answer, Task, replications, versions
 from tclearn.scenarios.studies.coordinate import carry_out
-from tclearn.scenarios.studies.engines.engine import WorkersLost, choose
+from tclearn.scenarios.studies.engines.choice import choose
+from tclearn.scenarios.studies.engines.engine import WorkersLost
 from tclearn.scenarios.studies.engines.local import RESTARTS_MAX, LocalEngine
 from tclearn.scenarios.studies.errors import StudyError
 from tclearn.scenarios.studies.family import Cell

@@ -133,17 +133,18 @@ def calibrate(
     from tclearn.ledger.errors import StoreError
 
     from ...coalition.costs import load_profile
-    from ...runtime.directory import check_writable
+    from ...system.directories import ResultDirectory
     from ...system.files import check_new, write_new
+    from ...system.workers import usable_cpus
     from ..named import scenario_named
 
     loaded = scenario_named(scenario, with_seed(overrides, seed))
     load_profile(loaded.costs)
     if out is not None:
         check_new(out)
-        check_writable(out.parent)
+        ResultDirectory(out.parent).check_writable()
     with (
-        stop_on_signal("stopping; the runs under way end first") as stop,
+        stop_on_signal("stopping the calibration") as stop,
         progress_bar(counted=True, remaining=True) as bar,
     ):
         from ...studies.calibration import measure
@@ -151,7 +152,7 @@ def calibrate(
         from ...views.calibration import calibration_parts
 
         bar.step("running", total=runs)
-        count = workers or measure.usable_cores()
+        count = workers or usable_cpus()
         rates = measure.calibrate(loaded, runs, count, partial(bar.step, "running"), stop.asked)
     if rates is None:
         return Output(status=128 + (stop.signal() or 0), notes=["interrupted; nothing was written"])

@@ -4,25 +4,26 @@ The seed of a run follows from the scenario's and from its number: how many proc
 which of them is first, changes nothing.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import wait
+from concurrent.futures.process import BrokenProcessPool
+from contextlib import closing
+from itertools import takewhile
 from typing import Final
 
 from ...scenario.load import scenario_digest
 from ...scenario.scenario import Scenario
 from ...scenario.streams import stream_seed
+from ...system.workers import POLL_S, WORKERS_MAX, WorkerPool
 from ..cell import versions
-from ..engines.engine import usable_cpus
 from ..errors import StudyError
 from ..replication import full_outcome
-from .processes import Progress, mapped
 from .result import Calibration, chance_of
 from .tally import GOOD, Counts, tally
 
 RUNS_MAX: Final = 100_000
 """The most runs."""
 
-WORKERS_MAX: Final = 256
-"""The most processes."""
 
 CONFIDENCE: Final = 0.95
 """Of the intervals."""
@@ -32,7 +33,7 @@ def calibrate(
     scenario: Scenario,
     runs: int,
     workers: int = 1,
-    progress: Progress = lambda _: None,
+    progress: Callable[[int], None] = lambda _: None,
     stopped: Callable[[], bool] = lambda: False,
 ) -> Calibration | None:
     """Measure how likely honest hospitals accept the candidates of a scenario.
@@ -58,13 +59,32 @@ def calibrate(
         raise StudyError(f"expected 1 to {WORKERS_MAX} workers, found {workers}")
     seeds = tuple(stream_seed(scenario.seed, "calibration", number) for number in range(runs))
     replications = [scenario.model_copy(update={"seed": seed}) for seed in seeds]
-    counted = mapped(counted_verdicts, replications, min(workers, runs), progress, stopped)
-    return None if counted is None else _summary(scenario, seeds, counted)
+    counted = []
+    for counts in _counted(replications, min(workers, runs), stopped):
+        counted.append(counts)
+        progress(len(counted))
+    return None if len(counted) < runs or stopped() else _summary(scenario, seeds, counted)
 
 
-def usable_cores() -> int:
-    """Processor cores that this process may use."""
-    return min(usable_cpus(), WORKERS_MAX)
+def _counted(
+    scenarios: Sequence[Scenario], workers: int, stopped: Callable[[], bool]
+) -> Iterator[Counts]:
+    """Yield the counts of each scenario in order, until stopped."""
+    if workers == 1:
+        yield from map(counted_verdicts, takewhile(lambda _: not stopped(), scenarios))
+        return
+    try:
+        with closing(WorkerPool(workers)) as pool:
+            for future in [pool.submit(counted_verdicts, each) for each in scenarios]:
+                while not wait([future], POLL_S).done and not stopped():
+                    pass
+                if stopped():
+                    return
+                yield future.result()
+    except BrokenProcessPool:
+        raise StudyError(
+            "a worker process died, perhaps out of memory; use fewer with --workers"
+        ) from None
 
 
 def counted_verdicts(scenario: Scenario) -> Counts:

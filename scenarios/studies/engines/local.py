@@ -1,21 +1,11 @@
-"""Processes of this machine, by the standard library.
+"""Computes replications in worker processes on this machine."""
 
-Workers are spawned: nothing of this process is theirs but what a task says. They ignore Ctrl-C,
-which is for the coordinator to answer, and end with it, however it ends.
-"""
-
-import multiprocessing
-import os
-import signal
-import threading
-from collections.abc import Mapping
-from concurrent.futures import Future, ProcessPoolExecutor
+from concurrent.futures import Future
 from concurrent.futures.process import BrokenProcessPool
-from types import MappingProxyType
 from typing import Final
 from weakref import WeakKeyDictionary
 
-from ...scenario.permission import allow_code, code_is_allowed
+from ...system.workers import WorkerPool
 from ..cell import Answer, Task, replications
 from .engine import WorkersLost
 
@@ -25,11 +15,6 @@ RESTARTS_MAX: Final = 5
 TASKS_PER_WORKER: Final = 2
 """One that is computed, and one that waits."""
 
-_THREADS: Final[Mapping[str, str]] = MappingProxyType(
-    dict.fromkeys(("OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS"), "1")
-)
-"""A worker computes on one processor."""
-
 
 class LocalEngine:
     """A pool of processes, replaced as a whole when one of them is lost."""
@@ -37,8 +22,8 @@ class LocalEngine:
     def __init__(self, workers: int) -> None:
         self._workers = workers
         self._restarts = 0
-        self._pool = self._start()
-        self._pools: WeakKeyDictionary[Future[Answer], ProcessPoolExecutor] = WeakKeyDictionary()
+        self._pool = WorkerPool(self._workers)
+        self._pools: WeakKeyDictionary[Future[Answer], WorkerPool] = WeakKeyDictionary()
 
     @property
     def capacity(self) -> int:
@@ -76,13 +61,9 @@ class LocalEngine:
     def close(self) -> None:
         """End, at once."""
         self._pools.clear()
-        _end(self._pool)
+        self._pool.close()
 
-    def _start(self) -> ProcessPoolExecutor:
-        context = multiprocessing.get_context("spawn")
-        return ProcessPoolExecutor(self._workers, context, _begin, (code_is_allowed(),))
-
-    def _replace(self, broken: ProcessPoolExecutor | None) -> None:
+    def _replace(self, broken: WorkerPool | None) -> None:
         """Start new workers in place of a pool, unless that was done already."""
         if broken is not self._pool:
             return
@@ -92,36 +73,5 @@ class LocalEngine:
                 f"worker processes were lost {self._restarts} times, perhaps for want of memory; "
                 "take fewer with --workers"
             )
-        _end(broken)
-        self._pool = self._start()
-
-
-def _begin(code: bool) -> None:
-    """Prepare a worker, which may run the code of a scenario if the coordinator may."""
-    allow_code(code)
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    os.environ.update(_THREADS)
-    end_with_parent()
-
-
-def end_with_parent() -> None:
-    """Have this worker end with the process that started it, however that ends."""
-
-    def watch() -> None:
-        parent = multiprocessing.parent_process()
-        if parent is not None:
-            parent.join()
-            os._exit(1)
-
-    threading.Thread(target=watch, daemon=True).start()
-
-
-def _end(pool: ProcessPoolExecutor) -> None:
-    """End a pool and its workers, whatever they are doing."""
-    processes = list((pool._processes or {}).values())  # no public name before Python 3.14
-    pool.shutdown(wait=False, cancel_futures=True)
-    for process in processes:
-        process.kill()
-    for process in processes:
-        process.join()
+        self._pool.close()
+        self._pool = WorkerPool(self._workers)
