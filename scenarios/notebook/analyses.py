@@ -1,6 +1,6 @@
 """Audits, comparisons and analyses of quorums that print themselves."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import fields
 from pathlib import Path
 from typing import Any, TypeVar
@@ -10,7 +10,8 @@ from tclearn.ledger.audit import AuditReport, audit_run
 from ..replay.comparison import Comparison
 from ..reports.compared import compare_with_security
 from ..runs.results import RunResult, load_run
-from ..scenario.given import Source, checked, document_given, is_text
+from ..scenario.load import scenario_from
+from ..scenario.source import Source, given_document, is_named
 from ..text.markup import Displayable
 from ..text.parts import Facts, Part, bold
 from ..trust.inputs import attribute_named, deadlines, graph_of, time_limit_us
@@ -77,8 +78,8 @@ def quorums_of(
     limit: str,
 ) -> PrintedQuorums:
     """Analyse the trust graph of a file or a scenario."""
-    if isinstance(source, Mapping) or is_text(source):
-        graph = scenario_trust(checked(document_given(source)))
+    if not is_named(source):
+        graph = scenario_trust(scenario_from(given_document(source)))
     else:
         graph = graph_of(str(source))
     groups = None if merge_by is None else graph.groups(attribute_named(merge_by))

@@ -1,19 +1,22 @@
 """What `import tclearn` does for a notebook or a program: the same as the command, as functions."""
 
+import re
 import signal
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from ..errors import MisfitError
 from ..runs import RUNS_FOLDER
 from ..runs.results import RunResult
 from ..runs.running import run
 from ..runs.words import repeating, without_places
-from ..scenario.given import Source, checked, document_given, is_text, misfit, name_given
+from ..scenario.document import Document
+from ..scenario.fields import NAME_PATTERN
+from ..scenario.load import scenario_from
 from ..scenario.own_objects import Settings, as_typed
+from ..scenario.source import UNNAMED, Kind, Source, given_document, is_named
 from ..system.directories import numbered
 from ..system.signals import Stop, say, stop_on_signal
 from ..text.shell import command_line, shell_word
@@ -46,7 +49,9 @@ def run_given(
         KeyboardInterrupt: Somebody interrupted it; what was recorded is kept.
     """
     suffixes = ("",) if data is None else ("", ".csv")
-    place = _free(out or RUNS_FOLDER / name_given(source), suffixes)
+    document, place = _opened(
+        source, "scenario", lambda name: _free(out or RUNS_FOLDER / name, suffixes)
+    )
     if out is not None and place != out:
         say(f"{shell_word(str(out))} is taken; this run is in {shell_word(str(place))}")
     chosen = as_typed(settings, place)
@@ -56,19 +61,64 @@ def run_given(
         from ..runs.frame import written
 
         chosen = (*written(data, Path(f"{place}.csv"), roles), *chosen)
-    document = document_given(source, chosen, place)
-    scenario = checked(document)
+    scenario = scenario_from(document, chosen)
     repeat = None
-    if data is None and not isinstance(source, Mapping) and not is_text(source):
+    if data is None and is_named(source):
         repeat = command_line(without_places(repeating(str(source), scenario, chosen)))
-    try:
+    with document.locating():
         result = run(scenario, place, stopping=_stopping, repeat=repeat)
-    except MisfitError as error:
-        raise misfit(error, document) from None
     if result.stopped_by is not None:
         say(f"what was recorded is in {shell_word(str(result.path))}")
         signal.raise_signal(result.stopped_by)
     return result
+
+
+def study_given(
+    source: Source, out: Path | None, settings: Settings, seed: int | None, workers: int | None
+) -> "StudyResults":
+    """Run a study, however it is given; resume it if `out` is not empty."""
+    from ..studies.plan import plan
+    from ..studies.running import STUDIES_FOLDER, StudyInterruptedError, run_study, study_command
+    from ..studies.source import study_from
+    from ..studies.store import STUDY_FILE
+
+    document, place = _opened(
+        source, "study", lambda name: out or _free(STUDIES_FOLDER / name, ("",))
+    )
+    overrides = as_typed(settings, place)
+    file = study_from(document, overrides if seed is None else (*overrides, f"seed={seed}"))
+    if is_named(source):
+        repeat = study_command(str(source), overrides, seed, workers=workers)
+    else:
+        repeat = study_command(str(place / STUDY_FILE), (), None, workers=workers)
+    planned = plan(file)
+    try:
+        with stop_on_signal("stopping; what is computed is kept") as stop:
+            return run_study(
+                planned,
+                place,
+                resume=_is_taken(place),
+                workers=workers,
+                stopped=stop.asked,
+                repeat=repeat,
+            )
+    except StudyInterruptedError:
+        say(f"to resume, call study() again with out={str(place)!r}")
+        signal.raise_signal(stop.signal() or signal.SIGINT)
+        raise
+
+
+def _opened(source: Source, kind: Kind, place_of: Callable[[str], Path]) -> tuple[Document, Path]:
+    """Read a source, and choose the directory for its results by its name."""
+
+    def place(tree: Mapping[str, object]) -> Path:
+        name = str(tree.get(kind))
+        return place_of(name if re.match(NAME_PATTERN, name) else UNNAMED)
+
+    if isinstance(source, Mapping):  # code in it is saved next to the directory
+        return given_document(source, kind, place(source)), place(source)
+    document = given_document(source, kind)
+    return document, place(document.tree)
 
 
 def _stopping() -> AbstractContextManager[Stop]:
@@ -86,29 +136,3 @@ def _free(place: Path, suffixes: Sequence[str]) -> Path:
 
 def _is_taken(path: Path) -> bool:
     return any(path.iterdir()) if path.is_dir() else path.exists()
-
-
-def study_given(
-    source: str | Path, out: Path, settings: Settings, seed: int | None, workers: int | None
-) -> "StudyResults":
-    """Run a study, or resume it if `out` exists."""
-    from ..studies.plan import plan
-    from ..studies.running import StudyInterruptedError, run_study, study_command
-    from ..studies.source import load
-
-    overrides = as_typed(settings, out)
-    planned = plan(load(source, overrides if seed is None else (*overrides, f"seed={seed}")))
-    repeat = study_command(str(source), overrides, seed, workers=workers)
-    try:
-        with stop_on_signal("stopping; what is computed is kept") as stop:
-            return run_study(
-                planned,
-                out,
-                resume=out.exists(),
-                workers=workers,
-                stopped=stop.asked,
-                repeat=repeat,
-            )
-    except StudyInterruptedError:
-        signal.raise_signal(stop.signal() or signal.SIGINT)
-        raise

@@ -25,6 +25,8 @@ from ..runtime.barrier import Barrier
 from ..runtime.directory import (
     SCENARIO_FILE,
     RunDirectory,
+    check_writable,
+    make_default_directory,
     replica_name,
 )
 from ..runtime.findings import Ending
@@ -88,7 +90,7 @@ def _never() -> AbstractContextManager[Stop]:
 
 def check_ready(scenario: Scenario, out: Path | None) -> None:
     """Raise the errors of `run` that can be found without loading torch, which takes seconds."""
-    RunDirectory(out or RUNS_FOLDER).check_writable()
+    check_writable(out or RUNS_FOLDER)
     if out is not None:
         RunDirectory(out).check_free()
     load_profile(scenario.costs)
@@ -137,9 +139,7 @@ def run(
         repeat=repeat or command_line(["tclearn", "run", SCENARIO_FILE]),
     )
     with stopping() as stop:
-        directory = (
-            RunDirectory(out) if out else RunDirectory.next_free(RUNS_FOLDER / scenario.name)
-        )
+        directory = RunDirectory(out or make_default_directory(RUNS_FOLDER, scenario.name))
         text, inputs = packed(scenario, directory.path)
         directory.create(text, beginning.as_json(), inputs)
         return _carried_out(directory, scenario, coalition, beginning, progress, stop)

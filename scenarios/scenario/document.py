@@ -4,12 +4,10 @@ Every fault is a sentence with its file (or override), line and YAML path, what 
 found, and a suggestion where a name is close.
 """
 
-import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from copy import deepcopy
 from dataclasses import dataclass, field
-from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final
 
@@ -18,9 +16,9 @@ from pydantic import ValidationError
 from tclearn.fl.text import formed
 from tclearn.ledger.storage.durability import open_regular
 
-from ..errors import ScenarioError, shown
+from ..errors import MisfitError, ScenarioError, shown
 from .checks import Path as YamlPath
-from .fields import NAME_PATTERN, kind_of
+from .fields import kind_of
 from .own_names import file_part
 from .sentences import Grammar, default_at, sentences
 from .yaml_places import DEPTH_MAX, Tree, dotted, read_yaml
@@ -58,6 +56,20 @@ class Document:
     """What the file says under its first keys where the command line says something else; None
     where it says nothing."""
 
+    text: str = ""
+    """The file as its author wrote it."""
+
+    folder: Path = Path()
+    """The folder that paths in the file are relative to."""
+
+    @contextmanager
+    def locating(self) -> Iterator[None]:
+        """Prefix a `MisfitError` with the line or the override that its value came from."""
+        try:
+            yield
+        except MisfitError as error:
+            raise ScenarioError(f"{self.place(error.args[0])}: {error}") from None
+
     def place(self, path: YamlPath) -> str:
         """Say where a value, or what is nearest above it, was written."""
         for end in range(len(path), -1, -1):
@@ -75,34 +87,6 @@ class Document:
     def set_on_command_line(self, path: YamlPath) -> bool:
         """Whether a value is an override's, or stands in one."""
         return self.place(path).startswith("--set ")
-
-
-def locate(source: str | Path, library: Path, what: str) -> tuple[Path, str]:
-    """Return the path of a file and how it is called in messages.
-
-    Args:
-        source: The path of a file, or a name of the library.
-        library: The folder of the library.
-        what: What is looked for: ``scenario``.
-
-    Raises:
-        ScenarioError: There is neither.
-    """
-    given = str(source)
-    names = {path.stem: path for path in library.glob("*.yaml")}
-    if given in names:
-        return names[given], names[given].name
-    path = Path(source)
-    if given and exists(path):
-        return path, given
-    near = get_close_matches(path.stem, names, n=3)
-    advice = (
-        f"did you mean {' or '.join(repr(name) for name in near)} of the library?"
-        if near
-        else f"the library has {', '.join(sorted(names))}"
-    )
-    what = what if re.match(NAME_PATTERN, given) else "file"
-    raise ScenarioError(f"{shown(given)}: no such {what}; {advice}")
 
 
 def exists(path: Path) -> bool:
@@ -153,18 +137,13 @@ def read_file(path: Path, name: str, size_max: int = DOCUMENT_SIZE_MAX) -> str:
         raise ScenarioError(f"{name}:{line}: expected UTF-8 text, found other bytes") from None
 
 
-def read_document(text: str, name: str, what: str) -> Document:
-    """Read keys and values.
-
-    Args:
-        text: The YAML.
-        name: How the text is called in messages.
-        what: What is expected, which is also its first key: ``scenario``.
+def read_document(text: str, name: str, what: str, folder: Path = Path()) -> Document:
+    """Parse YAML. Messages call the text `name`, and expect `what` as its first key.
 
     Raises:
         ScenarioError: It is no YAML, or no keys and values.
     """
-    document = Document(name)
+    document = Document(name, text=text, folder=folder)
     tree = read_yaml(text, lambda line: f"{name}:{line}", document.lines)
     if tree is None:
         raise ScenarioError(f"{name}: expected a {what}, found nothing; begin with '{what}: …'")

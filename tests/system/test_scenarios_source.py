@@ -23,13 +23,13 @@ from tclearn.scenarios.scenario.load import (
     library,
     load,
     parse,
-    read_text,
     resolved,
     resolved_yaml,
     scenario_digest,
 )
 from tclearn.scenarios.scenario.network import Constant
 from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.scenarios.scenario.source import open_document
 from tests.places import ROOT
 
 FAULTY: list[tuple[str, tuple[str, ...], str]] = [
@@ -407,7 +407,7 @@ def test_a_scenario_of_the_library_has_the_name_of_its_file_and_says_what_happen
 
 def test_a_scenario_can_be_read_as_its_author_wrote_it() -> None:
     entry = library()[0]
-    assert read_text(entry.name) == entry.path.read_text("utf-8")
+    assert open_document(entry.name).text == entry.path.read_text("utf-8")
 
 
 def test_what_is_unlimited_or_never_is_resolved_to_that_word() -> None:

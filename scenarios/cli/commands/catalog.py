@@ -92,13 +92,15 @@ def show(
 def _checked(name: str, overrides: Sequence[str], *, study: bool) -> tuple[str, dict[str, Any]]:
     """The text of a valid scenario or study, and its values with all defaults."""
     from ...scenario import load as scenarios
-    from ...studies import source as studies
+    from ...scenario.source import document_kind, open_document
 
-    if not study and (scenarios.is_scenario(name) or not studies.is_study(name)):
-        return scenarios.read_text(name), scenarios.resolved(scenarios.load(name, overrides))
+    document = open_document(name, "study" if study else None)
+    if not study and document_kind(document) != "study":
+        return document.text, scenarios.resolved(scenarios.scenario_from(document, overrides))
     from ...studies.plan import plan
+    from ...studies.source import resolved, study_from
 
-    return studies.read_text(name), studies.resolved(plan(studies.load(name, overrides)).file)
+    return document.text, resolved(plan(study_from(document, overrides)).file)
 
 
 @command(commands, "examples", json=False)

@@ -8,7 +8,6 @@ import typer
 
 from tclearn.fl.text import formed
 
-from ...errors import MisfitError
 from ...text.parts import Facts, Output
 from ..command import command, group
 from ..options import ScenarioArgument, SetOption, complete_scenarios
@@ -49,18 +48,17 @@ def check(data: DataArgument, overrides: SetOption = None) -> Output:
     from ...reports.data_dictionary import as_json, check_parts
     from ...scenario.data import check_data
     from ...scenario.data_check import check_of_file, check_of_scenario, is_data_file
-    from ...scenario.load import placed
-    from ..named import scenario_named
+    from ...scenario.load import scenario_from
+    from ...scenario.source import open_document
 
     if is_data_file(data):
         result = check_of_file(data, overrides or ())
     else:
-        loaded = scenario_named(data, overrides or ())
+        document = open_document(data)
+        loaded = scenario_from(document, overrides or ())
         result = check_of_scenario(loaded)
-        try:
+        with document.locating():
             check_data(loaded, lambda _: result.dataset)
-        except MisfitError as error:
-            raise placed(error, data, overrides or ()) from None
     return Output(check_parts(result), partial(as_json, result))
 
 
@@ -71,15 +69,14 @@ def split(scenario: ScenarioArgument, overrides: SetOption = None) -> Output:
     Exit status: 0 split, 2 the data cannot be split.
     """
     from ...scenario.data import read_data
-    from ...scenario.load import placed
+    from ...scenario.load import scenario_from
+    from ...scenario.source import open_document
     from ...views.split import split_output
-    from ..named import scenario_named
 
-    loaded = scenario_named(scenario, overrides or ())
-    try:
+    document = open_document(scenario)
+    loaded = scenario_from(document, overrides or ())
+    with document.locating():
         return split_output(loaded, read_data(loaded.data))
-    except MisfitError as error:
-        raise placed(error, scenario, overrides or ()) from None
 
 
 @command(commands, "data mark clinic.csv --for university --key data.key --keep patient")

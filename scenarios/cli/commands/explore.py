@@ -91,11 +91,11 @@ def explore(
     from ...exploration.twins.lockstep import Lockstep
     from ...exploration.twins.search import CaseCount, decision_rounds, search
     from ...exploration.twins.space import Bounds, Space
+    from ...scenario.load import load
     from ...scenario.own_code import OwnCodeError
     from ...views.explore import ExplorationView
-    from ..named import scenario_named
 
-    loaded = scenario_named(scenario, overrides or ())
+    loaded = load(scenario, overrides or ())
     system, pace = system_of(loaded), Pace(patience, loses=drop, free=free)
     lockstep = Lockstep(system, pace)
     view = ExplorationView(

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from ...errors import MisfitError, ScenarioError
+from ...errors import ScenarioError
 from ...system.signals import stop_on_signal
 from ...text.parts import Output, unsure
 from ...text.shell import command_line
@@ -54,9 +54,9 @@ def run(
     """
     from ...runs import running
     from ...runs.words import repeating, without_places
-    from ...scenario.load import placed
+    from ...scenario.load import scenario_from
+    from ...scenario.source import open_document
     from ...views.run import counterexample, run_output
-    from ..named import scenario_named
     from ..quorum_check import warn_of_disjoint_quorums
 
     if resume:
@@ -66,16 +66,14 @@ def run(
     settings = list(overrides or ())
     if data is not None:
         settings.append(f"data.source={os.path.relpath(data)}")
-    loaded = scenario_named(scenario, with_seed(settings, seed))
+    document = open_document(scenario)
+    loaded = scenario_from(document, with_seed(settings, seed))
     running.check_ready(loaded, out)
     warn_of_disjoint_quorums(loaded)
     repeat = repeating(scenario, loaded, settings)
     stored = command_line(without_places(repeat))
-    try:
-        with _round_printer(loaded, quiet=quiet) as progress:
-            result = running.run(loaded, out, progress, stopping=_stopping, repeat=stored)
-    except MisfitError as error:
-        raise placed(error, scenario, with_seed(settings, seed)) from None
+    with document.locating(), _round_printer(loaded, quiet=quiet) as progress:
+        result = running.run(loaded, out, progress, stopping=_stopping, repeat=stored)
     output = run_output(result, command_line(repeat))
     if quiet:
         notes = [] if out else numbered_run_note(result.path, loaded.name)

@@ -80,10 +80,10 @@ def study(
         return Output([Verbatim(text)], {"scenario": text})
     from ...studies.plan import plan
     from ...studies.running import StudyInterruptedError, run_study, study_command
-    from ..named import study_named
+    from ...studies.source import load
     from ..study_progress import StudyProgress
 
-    planned = plan(study_named(source, with_seed(overrides, seed)))
+    planned = plan(load(source, with_seed(overrides, seed)))
     repeat = study_command(
         source,
         overrides or (),
@@ -133,12 +133,12 @@ def calibrate(
     from tclearn.ledger.errors import StoreError
 
     from ...coalition.costs import load_profile
+    from ...scenario.load import load
     from ...system.directories import ResultDirectory
     from ...system.files import check_new, write_new
     from ...system.workers import usable_cpus
-    from ..named import scenario_named
 
-    loaded = scenario_named(scenario, with_seed(overrides, seed))
+    loaded = load(scenario, with_seed(overrides, seed))
     load_profile(loaded.costs)
     if out is not None:
         check_new(out)

@@ -1,0 +1,47 @@
+"""The command and the Python functions share their work, and read a file once."""
+
+from pathlib import Path
+
+import pytest
+
+import tclearn as api
+from tclearn.scenarios.scenario import document
+from tclearn.scenarios.scenario.source import given_document
+from tests.product.program import one_object, tclearn
+from tests.system.studies import RATES
+
+MISFIT = "scenario: x\nhospitals: 900\n"
+
+
+@pytest.mark.parametrize(
+    ("command", "text", "said"),
+    [
+        ("show", "scenario: x\n", "scenario: x"),
+        ("show", RATES, "study:"),
+        ("run", RATES, "x.yaml is a study; run it with: tclearn study x.yaml"),
+        ("run", "scenario: x\nround: 3\n", "x.yaml:2: round: unknown key"),
+        ("study", "scenario: x\n", "x.yaml is a scenario"),
+        ("data split", MISFIT, "x.yaml:2: hospitals"),
+    ],
+    ids=lambda value: value[:12],
+)
+def test_a_file_is_parsed_once(tmp_path, monkeypatch, command, text, said):
+    parsed, parse = [], document.read_yaml
+    monkeypatch.setattr(document, "read_yaml", lambda *args: parsed.append(args[0]) or parse(*args))
+    (tmp_path / "x.yaml").write_text(text)
+    done = tclearn(*command.split(), "x.yaml", cwd=tmp_path)
+    assert said in done.stdout + done.stderr
+    assert parsed.count(text) == 1
+
+
+def test_a_study_from_python_is_the_study_of_the_command(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    keys = given_document(RATES, "study").tree
+    results = api.study(keys, settings={"replications": 3}, workers=1)
+    assert results.path == Path("studies", keys["study"])
+    assert "6 replications in 2 cells" in repr(results)
+    assert "<table" in results._repr_html_()
+    again = api.study(RATES, results.path, settings={"replications": 3}, workers=1)
+    assert again.summary == results.summary
+    done = tclearn("study", results.path / "study.yaml", "--resume", "--json")
+    assert one_object(done.stdout) == {**results.summary, "study_dir": str(results.path)}
