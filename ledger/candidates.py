@@ -76,6 +76,10 @@ def _check_model(state: ChainState, candidate: ModelCandidate) -> None:
     _check_contributions(state, candidate)
     if (candidate.total is not None) is not (state.genesis.norm is not None):
         raise Violation("BAD_NORM", "a total where norms are proven", "others")
+    adapts = state.genesis.norm is not None and state.genesis.norm.adaptive is not None
+    if candidate.short_count not in (range(len(candidate.updates) + 1) if adapts else (None,)):
+        expected = "a count of short updates" if adapts else "no count where the bound is fixed"
+        raise Violation("BAD_NORM", expected, str(candidate.short_count))
     collection = state.collection
     if not state.genesis.masks:
         if candidate.collection is not None:
@@ -95,9 +99,16 @@ def _check_collection(state: ChainState, candidate: CollectionCandidate) -> None
     if state.epoch is None or candidate.epoch != state.epoch.value:
         raise Violation("BAD_EPOCH", "updates under the keys in force", candidate.epoch.hex())
     authors = frozenset(entry.author for entry in candidate.updates)
-    if len(authors) < state.epoch.threshold or not authors <= set(state.epoch.said.members):
-        expected = f"updates of {state.epoch.threshold} hospitals or more that have keys"
+    needed = state.search.authors_min(state.epoch.threshold)
+    if len(authors) < needed or not authors <= set(state.epoch.said.members):
+        expected = f"updates of {needed} hospitals or more that have keys"
         raise Violation("BAD_COLLECTION", expected, ", ".join(sorted(authors)))
+    barred = sorted(each for each in authors if not state.search.admits(each))
+    if barred:
+        raise Violation("BAD_COLLECTION", "authors that the search admits", ", ".join(barred))
+    if (candidate.direction is not None) is not state.search.needs_direction:
+        words = ("a direction", "none") if state.search.needs_direction else ("no direction", "one")
+        raise Violation("BAD_DIRECTION", *words)
 
 
 def _check_contributions(

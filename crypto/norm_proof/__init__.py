@@ -4,6 +4,7 @@
 block, model and ciphertext; everybody can `verify`. The honest bound and the proven bound are the
 same integer. Bounds can be given layer by layer, or around a public `centre`. `check_sum` ties a
 decrypted sum to the commitments, `check_response` names the hospital whose ciphertext differs.
+The same proof can show that the vector is in a public `half_space`.
 
 The proof is that of Lyubashevsky, Nguyen and Plancon (CRYPTO 2022) with four-square slack, opening
 amortised over blocks, and projections that exclude wrapping modulo q. docs/norm-proof.md states
@@ -17,6 +18,7 @@ from .batch import Claim, verify_all
 from .commitment import RANDOMNESS_SIZE, Centre, Opening, centre, commit
 from .context import Context
 from .estimate import Hardness, Security, security
+from .inequalities import HalfSpace, decode_normal, half_space
 from .parameters import Layer, Params, layered_parameters, parameters, size_estimate
 from .prover import EncryptMask, prove
 from .response import check_response, response_challenges
@@ -29,6 +31,7 @@ __all__ = [
     "Claim",
     "Context",
     "EncryptMask",
+    "HalfSpace",
     "Hardness",
     "Layer",
     "Opening",
@@ -41,9 +44,11 @@ __all__ = [
     "commit",
     "commitment",
     "commitment_size",
+    "decode_normal",
     "decode_payload",
     "edition",
     "encode_payload",
+    "half_space",
     "layered_parameters",
     "matrices",
     "parameters",

@@ -79,7 +79,7 @@ def security(params: Params, members: int = 50) -> Security:
     steps = soundness_steps(params)
     total = -math.log2(sum(2.0**-bits for _, bits in steps))
     doubled = 2 * 2 * ETA * 2  # |c' z - c z'| of two transcripts: 2 (2 eta) (2 beta)
-    slack = 1.1**2 * float(params.sigma_1_2) * (len(params.layers) + RANDOM) * N
+    slack = 1.1**2 * float(params.sigma_1_2) * (params.equations + RANDOM) * N
     summed = members * (
         2 * math.sqrt(params.bounds2) + math.sqrt(params.shortness2) + math.sqrt(params.randomness2)
     )

@@ -64,7 +64,7 @@ def public_matrices(params: Params, seed: bytes | None = None) -> Matrices:
     seed = edition.matrices_seed if seed is None else seed
     _keep_freed_memory()
     a = uniform_residues("A", seed, (KAPPA, params.width + LAMBDA, N), edition)
-    s = uniform_residues("S", seed, (KAPPA, len(params.layers) + LAMBDA, N), edition)
+    s = uniform_residues("S", seed, (KAPPA, params.equations + LAMBDA, N), edition)
     a_0 = uniform_residues("A0", seed, (KAPPA_0, params.rows + LAMBDA_0, N), edition)
     b = uniform_residues("B", seed, (params.rows, LAMBDA_0, N), edition)
     digest = hashed("pp", seed, params.tag, edition=edition)

@@ -68,6 +68,8 @@ LENGTH_MAX: Final = 2**22
 """The most values."""
 LAYERS_MAX: Final = 64
 """The most layers with bounds of their own."""
+INEQUALITIES_MAX: Final = 16
+"""The most linear inequalities."""
 BOUND_MAX: Final = 2**15
 """The largest bound; the guards refuse most of those above 2^14.3."""
 _EXPANSION: Final = 41 * N  # times columns and barp: what an equation over the integers may reach
@@ -99,6 +101,8 @@ class Params:
     """R: blocks that the values are divided into; one opening serves all of them."""
     edition: Edition = LATEST
     """Of the proofs."""
+    margins: tuple[int, ...] = ()
+    """For each linear inequality <v, g> + t >= 0 that is proven, the largest left side."""
 
     def __post_init__(self) -> None:
         if not (_is_int(self.blocks) and self.blocks in ETA_TENTHS):
@@ -112,14 +116,18 @@ class Params:
                 raise ProofError(f"expected a bound of 0 to {BOUND_MAX}, found {layer.bound!r}")
         if self.length > LENGTH_MAX:
             raise ProofError(f"expected at most {LENGTH_MAX} values, found {self.length}")
+        fitting = all(_is_int(each) and 0 <= each <= BOUND_MAX**2 for each in self.margins)
+        if len(self.margins) > INEQUALITIES_MAX or not fitting:
+            expected = f"at most {INEQUALITIES_MAX} margins of 0 to 2^30"
+            raise ProofError(f"expected {expected}, found {self.margins!r}")
         self._exclude_wrapping()
 
     def _exclude_wrapping(self) -> None:
         """Refuse parameters under which an equation modulo q is not one over the integers.
 
-        Source: section 4, the two inequalities in bold.
+        Source: docs/norm-proof.md, parameters.
         """
-        if not self.shortness2 < Q:
+        if not self.shortness2 + sum(self.margins) < Q:
             raise ProofError(
                 f"expected barp^2 < q, found barp of 2^{math.log2(self.shortness2) / 2:.1f}: the "
                 "bound is too large for this modulus"
@@ -147,6 +155,11 @@ class Params:
         return sum(layer.bound**2 for layer in self.layers)
 
     @cached_property
+    def equations(self) -> int:
+        """L: one equation for each layer, then one for each inequality."""
+        return len(self.layers) + len(self.margins)
+
+    @cached_property
     def widths(self) -> tuple[int, ...]:
         """Ring elements of each layer in every block."""
         return tuple(-(-layer.length // (self.blocks * N)) for layer in self.layers)
@@ -164,7 +177,7 @@ class Params:
     @cached_property
     def columns(self) -> int:
         """mt: all ring elements of a block, those of the slack of the last one included."""
-        return self.payload + len(self.layers) + RANDOM
+        return self.payload + self.equations + RANDOM
 
     @cached_property
     def rows_1(self) -> int:
@@ -196,7 +209,7 @@ class Params:
     @cached_property
     def witness2(self) -> Fraction:
         """X^2: the greatest squared norm of the whole witness of an honest prover."""
-        return self.bounds2 + self.randomness2
+        return self.bounds2 + sum(self.margins) + self.randomness2
 
     @cached_property
     def sigma_1_2(self) -> Fraction:
@@ -210,7 +223,7 @@ class Params:
         Large, so that few proofs start again; but the norm that the projections prove grows with
         it, and equations modulo q have to stay equations over the integers.
         """
-        room = min(Fraction(Q), Fraction(Q, _EXPANSION * self.columns) ** 2)
+        room = min(Fraction(Q - sum(self.margins)), Fraction(Q, _EXPANSION * self.columns) ** 2)
         tried = self.edition.gamma_3_range
         fitting = (gamma for gamma in reversed(tried) if self._shortness2(gamma) < room)
         return next(fitting, tried.start)
@@ -277,6 +290,7 @@ class Params:
             {
                 "blocks": self.blocks,
                 "layers": [[layer.length, layer.bound] for layer in self.layers],
+                **({"margins": list(self.margins)} if self.margins else {}),
                 "pairs": PAIRS,
                 "q": Q,
                 "ranks": [KAPPA, LAMBDA, KAPPA_0, LAMBDA_0],
@@ -303,21 +317,25 @@ def parameters(
 
 
 def layered_parameters(
-    layers: Sequence[Layer], *, blocks: int | None = None, edition: Edition = LATEST
+    layers: Sequence[Layer],
+    *,
+    blocks: int | None = None,
+    edition: Edition = LATEST,
+    margins: Sequence[int] = (),
 ) -> Params:
-    """Return the parameters of a bound for each layer.
+    """Return the parameters of a bound for each layer, and of an inequality for each margin.
 
     Raises:
         ProofError: No parameters exclude that a norm wraps modulo q.
     """
     if blocks is not None:
-        return Params(tuple(layers), blocks, edition)
-    found = [Params(tuple(layers), 1, edition)]
+        return Params(tuple(layers), blocks, edition, tuple(margins))
+    found = [Params(tuple(layers), 1, edition, tuple(margins))]
     for count in sorted(ETA_TENTHS)[1:]:
         if count * N > found[0].length:
             break
         try:
-            found.append(Params(tuple(layers), count, edition))
+            found.append(Params(tuple(layers), count, edition, tuple(margins)))
         except ProofError:
             break  # more blocks need more room below q
     return min(found, key=size_estimate)

@@ -8,7 +8,7 @@ Source: docs/norm-proof.md.
 """
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import Final
@@ -23,6 +23,7 @@ from .commitment import Centre, Opening, checked_randomness
 from .context import Context
 from .edition import LATEST
 from .hashing import hashed
+from .inequalities import HalfSpace, linear_terms, split_linear_terms
 from .matrices import Matrices, public_matrices, split_vectors, vectors
 from .opening import open_blocks, open_garbage
 from .parameters import GAMMA_1, GAMMA_S, PROJECTIONS, REPETITIONS, STRETCH_MAX
@@ -62,6 +63,7 @@ def prove(
     randomness: bytes,
     *,
     around: Centre | None = None,
+    within: Sequence[HalfSpace] = (),
     encrypt_mask: EncryptMask | None = None,
 ) -> bytes:
     """Prove that a committed vector is within the bounds of its parameters.
@@ -72,6 +74,7 @@ def prove(
         randomness: 32 fresh secret bytes. Everything secret is drawn from them and the context;
             the same bytes with another ``encrypt_mask`` for the same context reveal the vector.
         around: Prove the norm of the difference to this public vector.
+        within: Prove that the vector, less any centre, is in these half-spaces.
         encrypt_mask: Called at each attempt at step 3, for the response check.
 
     Returns:
@@ -83,9 +86,9 @@ def prove(
     if opening.params.edition != LATEST:
         raise ProofError("expected parameters of the latest edition, found those of another")
     matrices = public_matrices(opening.params)
-    h0 = transcript.h_0(matrices, around, context)
+    h0 = transcript.h_0(matrices, around, context, within)
     stream = Stream(hashed("prove", checked_randomness(randomness), h0, opening.residues))
-    witness = make_witness(matrices, opening, around, stream)
+    witness = make_witness(matrices, opening, around, stream, within)
     h1 = transcript.h_1(h0, opening.residues, witness.t_a)
     return encode_proof(opening.params, prove_witness(matrices, witness, h1, stream, encrypt_mask))
 
@@ -207,9 +210,10 @@ def combine(matrices: Matrices, witness: Witness, projected: Projected) -> Combi
     phi = all_forms(params, projected.chunks, weights.rho)
     inner = inner_products(phi @ witness.hats, split=False)  # <phi_k, x_i>
     norms = squares(params, witness.hats, witness.hats)  # sigma(x_i)^T x_j by layers
+    norms = norms - linear_terms(params, witness.within, witness.hats)
     diagonal = np.einsum("liin->lin", norms)
     h = _masked_sums(params.blocks, weights, projected, inner, diagonal)
-    h[:, 0] = modulo(h[:, 0] - constants(params, weights, projected.z_3))
+    h[:, 0] = modulo(h[:, 0] - constants(params, weights, projected.z_3, witness.within))
     tau_3 = transcript.tau_3(projected.tau_2, h)
     mixture = draw_mixture(weights, tau_3)
     linear = small_product(mixture.nu[:, None], inner)  # nu_k <phi_k, x_i>
@@ -294,7 +298,8 @@ def mask_terms(matrices: Matrices, witness: Witness, combined: Combined, hats: H
     linear = small_product(mixture.nu, inner)
     by_limb = squares(params, hats, witness.hats)
     crossed = fold((by_limb[:, 0], by_limb[:, 1]), Z_LIMB_BITS)  # sigma(y)^T x_i
-    e_0 = weighted_norms(mixture, crossed + sigma(crossed))
+    normals = split_linear_terms(params, witness.within, hats)  # sigma(v_i)^T y
+    e_0 = weighted_norms(mixture, modulo(crossed + sigma(crossed) - normals))
     e_0 = modulo(e_0 + _weighted(combined.weights.theta, linear[:, None]))
     e_00 = weighted_norms(mixture, split_squares(params, hats))
     return np.concatenate([e_0, e_00[None]])

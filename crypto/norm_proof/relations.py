@@ -5,6 +5,8 @@ Three times over (k = 1..3), with random rho_k, theta_k and mu_k, the following 
     sum_l mu_kl (sum_i |g_i|^2 + |a|^2 - B^2 on layer l)
         + sum_i theta_ki (<phi_k, x_i> + <rho_k, y3_i> - <rho_k, z3_i>)
 
+A linear inequality adds a term mu_kl (|b|^2 - <v, g> - t), see `inequalities`.
+
 It is the constant coefficient of a ring element f_k, which is shown masked, as h_k. In the
 amortised opening z = y + sum_i c_i x_i the same expression becomes a polynomial in the c_i, whose
 coefficients D_i, E_ij, E_0i and E_00 are committed to as garbage.
@@ -12,6 +14,7 @@ coefficients D_i, E_ij, E_0i and E_00 are committed to as garbage.
 Source: docs/norm-proof.md.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -21,6 +24,7 @@ from ..digest import Digest
 from .challenges import single_challenges
 from .edition import LATEST, Edition
 from .hashing import uniform_residues
+from .inequalities import HalfSpace
 from .parameters import PROJECTIONS, REPETITIONS, Params
 from .residues import Ints, added, fold, modulo, multiply
 from .ring import (
@@ -47,7 +51,7 @@ class Weights:
     theta: Ints = field(repr=False)
     """theta_k: int64[3, R], of the blocks."""
     mu: Ints = field(repr=False)
-    """mu_k: int64[3, L], of the norm equations, one for each layer."""
+    """mu_k: int64[3, L], of the equations of layers and inequalities."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -63,7 +67,7 @@ class Mixture:
 def draw_weights(params: Params, tau_2: Digest) -> Weights:
     """Draw rho, theta and mu."""
     blocks = params.blocks
-    shape = (REPETITIONS, PROJECTIONS + blocks + len(params.layers))
+    shape = (REPETITIONS, PROJECTIONS + blocks + params.equations)
     drawn = uniform_residues("rho", tau_2, shape, params.edition)
     return Weights(
         drawn[:, :PROJECTIONS],
@@ -89,7 +93,7 @@ def squares(params: Params, left: Hat, right: Hat) -> Ints:
     """
     found = []
     start = 0
-    for index, width in enumerate(params.widths):
+    for index, width in enumerate(params.widths + (0,) * len(params.margins)):
         stop, slack = start + width, params.payload + index
         total = np.matmul(left[:, start:stop].conj().transpose(0, 2, 1), right[:, start:stop])
         total += left[:, slack].conj()[:, :, None] * right[:, slack][:, None, :]
@@ -111,18 +115,28 @@ def weighted_norms(mixture: Mixture, parts: Ints) -> Ints:
     return inner_product(norms, parts)
 
 
-def constants(params: Params, weights: Weights, z_3: Ints) -> Ints:
+def constants(
+    params: Params, weights: Weights, z_3: Ints, within: Sequence[HalfSpace] = ()
+) -> Ints:
     """Return sum_l mu_kl B_l^2 + sum_i theta_ki <rho_k, z3_i>: residues int64[3]."""
-    bounds2 = np.array([layer.bound**2 for layer in params.layers], np.int64)
+    offsets = [space.offset for space in within]  # t is to an inequality what B^2 is to a layer
+    bounds2 = np.array([layer.bound**2 for layer in params.layers] + offsets, np.int64)
     inner = added(multiply(weights.rho[:, None], modulo(z_3)[None]), 2)
     known = added(multiply(weights.mu, bounds2[None]), 1)
     return modulo(known + added(multiply(weights.theta, inner), 1))
 
 
-def target(params: Params, weights: Weights, mixture: Mixture, h: Ints, z_3: Ints) -> Ints:
+def target(
+    params: Params,
+    weights: Weights,
+    mixture: Mixture,
+    h: Ints,
+    z_3: Ints,
+    within: Sequence[HalfSpace] = (),
+) -> Ints:
     """Return v1 of V2: sum_k nu_k (h_k + what the verifier knows), residues int64[256]."""
     known = h.copy()
-    known[:, 0] = modulo(known[:, 0] + constants(params, weights, z_3))
+    known[:, 0] = modulo(known[:, 0] + constants(params, weights, z_3, within))
     return small_inner_product(mixture.nu, known)
 
 

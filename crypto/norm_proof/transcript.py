@@ -6,25 +6,33 @@ fixed. Prover and verifier call the same functions.
 Source: docs/norm-proof.md.
 """
 
+from collections.abc import Sequence
+
 from ..digest import Digest
 from .commitment import Centre, check_centre
 from .context import Context, context_bytes
 from .edition import LATEST, Edition
 from .hashing import hashed
+from .inequalities import HalfSpace, check_half_spaces
 from .matrices import Matrices
 from .residues import Ints
 
 
-def h_0(matrices: Matrices, around: Centre | None, context: Context) -> Digest:
-    """Return the digest of what is public before anybody proves: parameters, centre, context.
+def h_0(
+    matrices: Matrices, around: Centre | None, context: Context, within: Sequence[HalfSpace] = ()
+) -> Digest:
+    """Return the digest of what is public before anybody proves: the statement and its context.
 
     Raises:
-        ProofError: The context cannot be encoded, or the centre is one of other parameters.
+        ProofError: The context cannot be encoded, or the statement does not fit the parameters.
     """
     check_centre(matrices.params, around)
+    check_half_spaces(matrices.params, within)
     statement, edition = matrices.digest, matrices.params.edition
     if around is not None:
         statement = hashed("around", statement, around.digest, edition=edition)
+    for space in within:
+        statement = hashed("within", statement, space.digest, edition=edition)
     return hashed("ctx", statement, context_bytes(context), edition=edition)
 
 

@@ -6,6 +6,8 @@ are residues and short integers: there is no flag and no norm in it that could b
 Source: docs/norm-proof.md.
 """
 
+from collections.abc import Sequence
+
 import numpy as np
 
 from ..digest import DIGEST_SIZE, Digest
@@ -14,6 +16,7 @@ from . import transcript
 from .challenges import joint_challenges, single_challenges
 from .commitment import Centre, moved
 from .context import Context
+from .inequalities import HalfSpace, split_linear_terms
 from .matrices import Matrices, public_matrices, split_vectors
 from .opening import open_blocks, open_garbage
 from .parameters import KAPPA, KAPPA_0, PROJECTIONS, REPETITIONS, Params
@@ -41,6 +44,7 @@ def verify(
     context: Context,
     *,
     around: Centre | None = None,
+    within: Sequence[HalfSpace] = (),
 ) -> None:
     """Check that a committed vector is within the bounds.
 
@@ -50,13 +54,14 @@ def verify(
         proof: The proof, as it was sent.
         context: What the proof must be bound to, as the verifier knows it.
         around: The centre, if the norm is that of a difference.
+        within: The half-spaces that the vector, less any centre, must be in.
 
     Raises:
         ProofError: It is not shown to be.
     """
     residues = decode_commitment(params, commitment)
     decoded = decode_proof(params, proof)
-    check_proof(public_matrices(params), residues, decoded, context, around=around)
+    check_proof(public_matrices(params), residues, decoded, context, around=around, within=within)
 
 
 def check_proof(
@@ -66,6 +71,7 @@ def check_proof(
     context: Context,
     *,
     around: Centre | None = None,
+    within: Sequence[HalfSpace] = (),
 ) -> None:
     """Check V0 to V3 for a decoded proof.
 
@@ -75,6 +81,7 @@ def check_proof(
         proof: The proof, decoded.
         context: What the proof must be bound to.
         around: The centre.
+        within: The half-spaces.
 
     Raises:
         ProofError: One of them fails.
@@ -82,7 +89,7 @@ def check_proof(
     params, edition = matrices.params, matrices.params.edition
     check_form(params, commitment, proof)
     check_norms(params, proof)
-    h0 = transcript.h_0(matrices, around, context)
+    h0 = transcript.h_0(matrices, around, context, within)
     h1 = transcript.h_1(h0, commitment, proof.t_a, edition)
     tau_1 = transcript.tau_1(h1, proof.t_0, proof.t_b1, edition)
     tau_2 = transcript.tau_2(tau_1, proof.z_3, edition)
@@ -95,8 +102,8 @@ def check_proof(
     found = transcript.tau_4(tau_3, proof.t_b2, w, proof.mask_digest, edition)
     _check_digest("opening of the blocks (V1)", expected=proof.tau_4, found=found)
     inner = masked_projections(params, tau_1, weights, hats)
-    v_1 = target(params, weights, mixture, proof.h, proof.z_3)
-    v_2 = opened_square(params, weights, mixture, challenges, inner, hats)
+    v_1 = target(params, weights, mixture, proof.h, proof.z_3, within)
+    v_2 = opened_square(params, weights, mixture, challenges, inner, hats, within)
     w_0, f_1, f_2 = masked_relations(matrices, weights, mixture, challenges, proof, (v_1, v_2))
     found = transcript.tau_5(proof.tau_4, proof.z, w_0, f_1, f_2, edition)
     _check_digest("relations between the terms (V3)", expected=proof.tau_5, found=found)
@@ -180,10 +187,17 @@ def opened_square(
     challenges: Ints,
     inner: Ints,
     hats: Hat,
+    within: Sequence[HalfSpace] = (),
 ) -> Ints:
-    """V2: return v2 = M sigma(z)^T z + sum_i c_i sum_k theta_ki nu_k <phi_k, z>."""
+    """V2: return v2 = M sigma(z)^T z + sum_i c_i sum_k theta_ki nu_k <phi_k, z>.
+
+    Each inequality subtracts sum_i c_i M sigma(v_i)^T z.
+    """
     linear = small_product(mixture.nu, inner)
     by_block = added(multiply(weights.theta[:, :, None], linear[:, None]), 0)
+    if within:
+        normals = weighted_norms(mixture, split_linear_terms(params, within, hats))
+        by_block = modulo(by_block - normals)
     square = weighted_norms(mixture, split_squares(params, hats))
     return modulo(square + small_inner_product(challenges, by_block))
 

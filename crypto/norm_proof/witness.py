@@ -14,6 +14,7 @@ import numpy as np
 
 from ..errors import ProofError
 from .commitment import Centre, Opening, collect, layer_norms2
+from .inequalities import HalfSpace
 from .matrices import Matrices, vectors
 from .opening import open_slack
 from .parameters import RANDOM, Params
@@ -32,10 +33,16 @@ class Witness:
     """Their transforms, complex[128, columns, R]."""
     t_a: Ints = field(repr=False)
     """The commitment to the slack, residues int64[kappa, 256]."""
+    within: Sequence[HalfSpace] = ()
+    """Public: the inequalities that the slack is for."""
 
 
 def make_witness(
-    matrices: Matrices, opening: Opening, around: Centre | None, stream: Stream
+    matrices: Matrices,
+    opening: Opening,
+    around: Centre | None,
+    stream: Stream,
+    within: Sequence[HalfSpace] = (),
 ) -> Witness:
     """Return the witness that the opening is within the bounds.
 
@@ -52,7 +59,12 @@ def make_witness(
         if norm2 > layer.bound**2:
             raise ProofError(f"layer {number}: expected a norm of {layer.bound} at most, not more")
         slack.append(four_squares(stream, layer.bound**2 - norm2))
-    return fill(matrices, opening.payload, around, slack, stream)
+    for number, space in enumerate(within):
+        margin = space.margin(values)
+        if margin < 0:
+            raise ProofError(f"half-space {number}: expected a vector inside it")
+        slack.append(four_squares(stream, margin))
+    return fill(matrices, opening.payload, around, slack, stream, within)
 
 
 def fill(
@@ -61,6 +73,7 @@ def fill(
     around: Centre | None,
     slack: Sequence[Sequence[int]],
     stream: Stream,
+    within: Sequence[HalfSpace] = (),
 ) -> Witness:
     """Return the witness with this slack, whether or not the norms come out right.
 
@@ -68,20 +81,21 @@ def fill(
         matrices: The public ones.
         payload: int64[R, m + 16, 256].
         around: The centre.
-        slack: Four integers for each layer.
+        slack: Four integers for each layer, then for each inequality.
         stream: Where the randomness of their commitment comes from.
+        within: The inequalities.
     """
     params = matrices.params
     blocks = np.zeros((params.blocks, params.columns, N), np.int64)
     blocks[:, : params.payload] = payload
     if around is not None:
         blocks[:, : params.width] -= around.blocks
-    end = params.payload + len(params.layers)
+    end = params.payload + params.equations
     blocks[-1, params.payload : end, :4] = slack
     blocks[-1, end:] = _slack_randomness(params, stream)
     hats = vectors(blocks)
     t_a = open_slack(matrices, hats[:, :, -1:], blocks[-1], split=False)
-    return Witness(blocks, hats, t_a)
+    return Witness(blocks, hats, t_a, within)
 
 
 def _slack_randomness(params: Params, stream: Stream) -> Ints:

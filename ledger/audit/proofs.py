@@ -17,7 +17,14 @@ from ..format.candidate import ModelCandidate, UpdateEntry
 from ..format.collection import CollectionCandidate, check_pledge
 from ..format.epoch import EpochCandidate
 from ..format.genesis import Genesis
-from ..format.norm import NormRule, check_committed, check_total, check_update_proof
+from ..format.norm import (
+    NormRule,
+    check_committed,
+    check_direction,
+    check_short_count,
+    check_total,
+    check_update_proof,
+)
 from ..storage.blobs import BlobStore
 from .finding import Counters
 
@@ -32,6 +39,7 @@ class _Place:
     slot: int
     parent: Digest
     base: Digest
+    direction: Digest | None = None
 
 
 class ProofAudit:
@@ -53,7 +61,7 @@ class ProofAudit:
         self._commitments: dict[tuple[_Place, UpdateEntry], bytes | None] = {}
         self._collected: dict[Digest, list[bytes | None]] = {}
         self._epochs: dict[Digest, tuple[NodeId, ...]] = {}
-        self._totals: set[tuple[Digest, tuple[tuple[NodeId, Digest | None], ...]]] = set()
+        self._totals: set[ModelCandidate] = set()
 
     def see(self, block: Block, genesis: Block) -> None:
         """Check what a sound block's candidate names, by the rule of its genesis."""
@@ -64,7 +72,7 @@ class ProofAudit:
         if isinstance(candidate, EpochCandidate):
             self._epochs[candidate_digest(candidate)] = candidate.members
         if isinstance(candidate, CollectionCandidate):
-            place = _Place(block.core.slot, block.core.prev, candidate.base)
+            place = _Place(block.core.slot, block.core.prev, candidate.base, candidate.direction)
             found = [
                 self._commitment(rule, place, entry, height, masked=True)
                 for entry in candidate.updates
@@ -79,10 +87,9 @@ class ProofAudit:
             found = [self._commitment(rule, place, entry, height) for entry in candidate.updates]
         else:
             found = self._collected.get(candidate.collection, [None])
-        key = (total, tuple((entry.author, entry.proof) for entry in candidate.updates))
-        if key not in self._totals:
-            self._totals.add(key)
-            self._check_total(rule, found, total, height)
+        if candidate not in self._totals:
+            self._totals.add(candidate)
+            self._check_total(rule, found, total, candidate.short_count, height)
 
     def _check_hidden(self, candidate: CollectionCandidate, height: int) -> None:
         """Check that the masked sum is there, and the pledge of each author is what it signed."""
@@ -117,16 +124,23 @@ class ProofAudit:
         self._counters.proofs += 1
         try:
             file = check_update_proof(rule, entry, place.slot, place.parent, place.base, content)
+            check_direction(entry, file, place.direction)
             if not masked:
                 check_committed(rule, entry, file)
         except Violation as violation:
-            self._report("BAD_PROOF", height, entry.proof, violation.expected, violation.found)
+            code = violation.code if violation.code == "BAD_DIRECTION" else "BAD_PROOF"
+            self._report(code, height, entry.proof, violation.expected, violation.found)
             return None
         self._commitments[key] = file.commitment
         return file.commitment
 
     def _check_total(
-        self, rule: NormRule, found: list[bytes | None], total: Digest, height: int
+        self,
+        rule: NormRule,
+        found: list[bytes | None],
+        total: Digest,
+        short_count: int | None,
+        height: int,
     ) -> None:
         content = self._content(total, height)
         commitments = [each for each in found if each is not None]
@@ -134,6 +148,7 @@ class ProofAudit:
             return  # a finding of its own
         try:
             check_total(rule, commitments, content)
+            check_short_count(rule, short_count, content)
         except Violation as violation:
             self._report(violation.code, height, total, violation.expected, violation.found)
 

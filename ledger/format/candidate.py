@@ -43,6 +43,8 @@ class ModelCandidate:
     collection: Digest | None = None
     """Core hash of the record that says whose hidden updates were opened; None where single updates
     are shown to the leader."""
+    short_count: int | None = None
+    """Authors that report an update below an adaptive bound; None where the bound is fixed."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,6 @@
 """A collection: whose hidden updates count in a round, agreed on before anything is opened.
 
-    candidate    {kind: collection, base, epoch, updates, masked}
+    candidate    {kind: collection, base, epoch, updates, masked, direction}
     pledge       one file for each author: all that hides its update, fixed before its norm proof
     masked sum   uint32 little endian: the sum of what the authors handed in
 
@@ -51,6 +51,8 @@ class CollectionCandidate:
     """What is to be opened together, sorted by author."""
     masked: Digest
     """SHA-256 of the file of the masked sum: the proposer answers for it."""
+    direction: Digest | None = None
+    """SHA-256 of the direction that all proofs are about; None where none is required."""
 
 
 @dataclass(frozen=True, slots=True)

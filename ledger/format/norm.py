@@ -1,7 +1,7 @@
 """Proofs that updates are small, as a ledger knows them: the rule, the files, what is checked.
 
     rule        {length, bound, quantiser, members}     in the genesis; null without proofs
-    proof file  {commitment, proof}                     one for each update, named in its entry
+    proof file  {commitment, proof, direction}          one for each update, named in its entry
     total file  int64 little endian                     one for each candidate: the sum of payloads
 
 A proof is bound to its author, its slot, the block before, the model that was trained further and
@@ -11,6 +11,7 @@ commitments: what was combined is what was proven, whoever combined it.
 Source: docs/norm-proof.md; docs/ledger-format.md. numpy is loaded when a proof is checked.
 """
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
@@ -24,9 +25,10 @@ from ..errors import Violation
 from .candidate import UpdateEntry
 from .codec import checked, codec
 from .scalars import IMPLIED, TEXT_SIZE_MAX, Positive
+from .update_rules import DIRECTION_NORM_MAX, AdaptiveRule, SearchRule
 
 if TYPE_CHECKING:
-    from tclearn.crypto.norm_proof import Context, Params
+    from tclearn.crypto.norm_proof import Context, HalfSpace, Params
     from tclearn.crypto.norm_proof.residues import Ints
 
 PROOF_FILE_SIZE_MAX = 16 * 1024 * 1024
@@ -52,6 +54,10 @@ class NormRule:
     """Hospitals: terms of the largest sum."""
     edition: Annotated[int, IMPLIED] = EDITION
     """Of the proofs."""
+    adaptive: AdaptiveRule | None = None
+    """How the bound moves below its ceiling; each update then ends with one more value, 0 or 1."""
+    search: SearchRule | None = None
+    """How a poisoner is searched for among masked updates."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +68,9 @@ class ProofFile:
     """To the integers of the update."""
     proof: _Part
     """That their norm is at most the bound."""
+    direction: _Part | None = None
+    """int8[d], if the proof also shows that the update does not go against this vector. It is in
+    the file so that anyone can verify the proof without the data."""
 
 
 def _check_rule(rule: NormRule) -> None:
@@ -138,7 +147,8 @@ def check_update_proof(
     file = decode_proof_file(content)
     context = proof_context(rule, entry, slot, parent, base)
     try:
-        verify(params_of(rule), file.commitment, file.proof, context)
+        within = half_spaces(rule, file.direction)
+        verify(params_of(rule), file.commitment, file.proof, context, within=within)
     except ProofError as error:
         expected = f"a proof by {entry.author} that the norm is at most {rule.bound}"
         raise Violation("BAD_PROOF", expected, str(error)) from None
@@ -158,6 +168,50 @@ def check_committed(rule: NormRule, entry: UpdateEntry, file: ProofFile) -> None
     if found != entry.update and rule.edition > 1:
         expected = f"a commitment by {entry.author} to the update {entry.update.hex()}"
         raise Violation("BAD_PROOF", expected, f"one to {found.hex()}")
+
+
+def check_direction(entry: UpdateEntry, file: ProofFile, expected: Digest | None) -> None:
+    """Check that a proof is about the direction with this SHA-256, or about none.
+
+    A proof about another direction is no evidence: floating-point gradients can differ.
+
+    Raises:
+        Violation: ``BAD_DIRECTION``.
+    """
+    found = direction_digest(file.direction)
+    if found != expected:
+        wanted, given = ("none" if each is None else each.hex() for each in (expected, found))
+        raise Violation("BAD_DIRECTION", f"a proof by {entry.author} for direction {wanted}", given)
+
+
+def direction_digest(direction: bytes | None) -> Digest | None:
+    """The name of a direction in a collection."""
+    return None if direction is None else sha256(direction)
+
+
+def short_count_in(rule: NormRule, total: bytes) -> int | None:
+    """How many authors of a sum report an update below the bound; None where the bound is fixed.
+
+    Raises:
+        ProofError: The total has another size.
+    """
+    if rule.adaptive is None:
+        return None
+    from tclearn.crypto.norm_proof import commitment, decode_payload
+
+    params = params_of(rule)
+    return int(commitment.collect(params, decode_payload(params, total))[-1])
+
+
+def check_short_count(rule: NormRule, claimed: int | None, total: bytes) -> None:
+    """Check a candidate's count of short updates against a total that passed `check_total`.
+
+    Raises:
+        Violation: ``BAD_TOTAL``.
+    """
+    counted = short_count_in(rule, total)
+    if claimed != counted:
+        raise Violation("BAD_TOTAL", f"a count of {counted} short updates", str(claimed))
 
 
 def check_total(rule: NormRule, commitments: Sequence[bytes], total: bytes) -> "Ints":
@@ -187,6 +241,35 @@ def params_of(rule: NormRule) -> "Params":
     Raises:
         ProofError: When there are none for this length and bound.
     """
-    from tclearn.crypto.norm_proof import edition, parameters
+    from tclearn.crypto.norm_proof import Layer, edition, layered_parameters
 
-    return parameters(rule.length, rule.bound, edition=edition.EDITIONS[rule.edition])
+    layers, margins = [Layer(rule.length, rule.bound)], []
+    if rule.adaptive is not None:
+        layers.append(Layer(1, 1))
+        margins.append(1)
+    if rule.search is not None:
+        offset_max = rule.search.offset(rule.bound, DIRECTION_NORM_MAX)
+        margins.append(rule.bound * DIRECTION_NORM_MAX + offset_max)
+    return layered_parameters(layers, edition=edition.EDITIONS[rule.edition], margins=margins)
+
+
+@lru_cache(2)
+def half_spaces(rule: NormRule, direction: bytes | None) -> tuple["HalfSpace", ...]:
+    """The inequalities that an update must satisfy; that of the search is the last.
+
+    Raises:
+        ProofError: The direction does not fit the rule.
+    """
+    from tclearn.crypto.norm_proof import decode_normal, half_space
+
+    if direction is not None and (rule.search is None or len(direction) != rule.length):
+        raise ProofError(f"expected no direction of {len(direction)} values")
+    params, found = params_of(rule), []
+    if rule.adaptive is not None:  # an integer of norm at most 1 that is not negative is 0 or 1
+        last = decode_normal(params, bytes(rule.length) + b"\1")
+        found.append(half_space(params, last, 0))
+    if rule.search is not None:
+        normal = decode_normal(params, direction or b"")  # without a direction: 0 >= 0
+        offset = rule.search.offset(rule.bound, math.isqrt(int(normal @ normal)))
+        found.append(half_space(params, normal, offset))
+    return tuple(found)

@@ -40,6 +40,7 @@ from ..format.norm import (
     NormRule,
     ProofFile,
     encode_proof_file,
+    half_spaces,
     params_of,
     proof_context,
 )
@@ -75,6 +76,8 @@ class Place:
     """Core hash of the record before."""
     base: Digest
     """Tensor digest of the model that was trained further."""
+    direction: bytes | None = field(default=None, repr=False)
+    """What the update must not go against, int8[d]; None where the search requires nothing."""
 
 
 def hide(
@@ -115,8 +118,9 @@ def hide(
         return sha256(response)
 
     def proven(opening: Opening) -> bytes:
-        proof = prove(opening, context, secrets[1], encrypt_mask=hide_response)
-        return encode_proof_file(ProofFile(opening.commitment, proof))
+        within = half_spaces(rule, place.direction)
+        proof = prove(opening, context, secrets[1], within=within, encrypt_mask=hide_response)
+        return encode_proof_file(ProofFile(opening.commitment, proof, place.direction))
 
     try:
         proof = proven(opening)
@@ -156,7 +160,10 @@ def check_hidden(
 
 
 def collected(
-    entries: tuple[UpdateEntry, ...], payloads: Sequence[bytes], state: ChainState
+    entries: tuple[UpdateEntry, ...],
+    payloads: Sequence[bytes],
+    state: ChainState,
+    direction: Digest | None = None,
 ) -> tuple[CollectionCandidate, bytes]:
     """What a leader proposes to open, and the masked sum.
 
@@ -164,6 +171,7 @@ def collected(
         entries: Of the authors, sorted.
         payloads: What each handed in, checked.
         state: The chain.
+        direction: SHA-256 of the direction that their proofs are about, if any.
 
     Raises:
         Violation: The coalition does not hide updates.
@@ -174,7 +182,13 @@ def collected(
     count = payload_count(params_of(rule))
     vectors = [read_words(payload, count) for payload in payloads]
     total = word_bytes(added(each for each in vectors if each is not None))
-    candidate = CollectionCandidate(state.model.tensors, epoch.value, entries, sha256(total))
+    candidate = CollectionCandidate(
+        base=state.model.tensors,
+        epoch=epoch.value,
+        updates=entries,
+        masked=sha256(total),
+        direction=direction,
+    )
     return candidate, total
 
 

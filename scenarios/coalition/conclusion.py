@@ -94,6 +94,7 @@ def conclude(
         model,
         on_test(scenario, coalition, model, author_count),
         loss,
+        tuple(monitor.checker.defences.rows),
     )
 
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.search import Search
 from tclearn.ledger.wire import Purpose
 
 from ..runtime.findings import Ending, Finding, Invariant, Status
@@ -43,6 +44,18 @@ class RoundRow:
     """Whom a notice is about, and what it says of them."""
     member_count: int = 0
     """Members that could judge it."""
+
+
+@dataclass(frozen=True, slots=True)
+class DefenceRow:
+    """What the ledger required of the updates of one round."""
+
+    bound_step: int
+    """The step of the adaptive bound."""
+    search: Search
+    """The state of the search."""
+    lacks_groups: bool
+    """Whether its model was rejected despite direction proofs, and no safe groups exist."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,6 +178,8 @@ class Outcome:
     """What the model accepted last does on T; None where there is no T."""
     given_away: PrivacyLoss | None = None
     """What updates say of patients, at most; None where they are not noised."""
+    defences: tuple[DefenceRow, ...] = ()
+    """One row per round."""
 
     @property
     def accepted_count(self) -> int:

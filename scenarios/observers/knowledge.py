@@ -90,7 +90,8 @@ class Knowledge(Overheard):
                 yield frozenset([name[1]]), delta_from_bytes(spec, delta)
         singles = {frozenset([name]): payload for name, payload in self._payloads.items()}
         for names, payload in (self._remainders | singles).items():
-            values = torch.tensor(collect(params_of(self._rule), payload), dtype=torch.float32)
+            integers = collect(params_of(self._rule), payload)[: self._rule.length]
+            values = torch.tensor(integers, dtype=torch.float32)
             yield frozenset(name[1] for name in names), values[: parameter_count(spec)]
         for models, authors in self._steps.items():
             with suppress(KeyError, FlError):  # its base is unknown, or it is no model of this run

@@ -33,7 +33,13 @@ from tclearn.ledger.standing import REFUSED
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 
-from ..coalition.hospital.judgement import COMBINED_REASON, END_REASON, PENDING_REASON, SUM_REASON
+from ..coalition.hospital.judgement import (
+    COMBINED_REASON,
+    DIRECTION_REASON,
+    END_REASON,
+    PENDING_REASON,
+    SUM_REASON,
+)
 from ..runs.inputs import Inputs
 from ..runs.walk import Broken, Step, walk
 from .report import Progress, Tally
@@ -176,7 +182,7 @@ class _Replica:
     def _is_sum(self, before: ChainState, candidate: ModelCandidate) -> bool | None:
         """Where norms are proven: whether the candidate is what was proven; None if untold."""
         try:
-            return self._cache.is_sum(before.model.file, candidate)
+            return self._cache.is_sum(before, candidate)
         except (BlobError, WeightsError, ProofError):
             return None  # a finding of level L3
 
@@ -203,6 +209,8 @@ class _Replica:
                     return None  # the ledger does not show which evidence a hospital held
                 end = EndCandidate(step.after.height, before.accepted_count, before.model.tensors)
                 return Assessment(body == end, "ok" if body == end else END_REASON)
+            case CollectionCandidate() if self._cache.has_false_direction(before, body):
+                return Assessment(accept=False, reason=DIRECTION_REASON)
             case CollectionCandidate():
                 return None  # what a member's packets hold is for it alone; a replay has them again
             case _:

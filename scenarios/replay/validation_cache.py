@@ -7,8 +7,11 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import AcceptanceThreshold, Validation, evaluate
+from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.norm import direction_digest
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 
@@ -56,11 +59,11 @@ class ValidationCache:
             self._scores[name] = _score(self._plan, self._file(candidate))
         return self._scores[name]
 
-    def is_sum(self, base: Digest, candidate: ModelCandidate) -> bool:
+    def is_sum(self, before: ChainState, candidate: ModelCandidate) -> bool:
         """Whether a candidate is its base and the mean of what was proven, if anything was.
 
         Args:
-            base: SHA-256 of the file of the model that was trained further.
+            before: The chain before the candidate.
             candidate: The candidate.
 
         Raises:
@@ -70,9 +73,19 @@ class ValidationCache:
         """
         if self._plan.norm is None or candidate.total is None:
             return True
-        file, total = self._blobs.get(base), self._blobs.get(candidate.total)
-        made = self._plan.proven_sum(file, total, len(candidate.updates))
+        file, total = self._blobs.get(before.model.file), self._blobs.get(candidate.total)
+        made = self._plan.proven_sum(file, total, len(candidate.updates), before.bound_step)
         return made == self._file(candidate)
+
+    def has_false_direction(self, before: ChainState, candidate: CollectionCandidate) -> bool:
+        """Whether a collection names another direction than that of the gradient on G."""
+        if candidate.direction is None:
+            return False
+        try:
+            expected = self._plan.direction(self._blobs.get(before.model.file))
+        except (BlobError, WeightsError):
+            return False  # a finding of level L3
+        return direction_digest(expected) != candidate.direction
 
     def validation(
         self, node: NodeId, candidate: ModelCandidate, bar: AcceptanceThreshold

@@ -10,6 +10,7 @@ from tclearn.ledger.errors import LedgerError
 
 from ..adversaries import expanded
 from ..errors import SimulationError
+from ..runs.defences import defence_rows
 from ..runs.dosing import dosing_rows
 from ..runs.errors import ReportError
 from ..runs.norm_proofs import proof_rows
@@ -280,6 +281,7 @@ def _on_test(facts: Summary) -> Iterator[tuple[str, str]]:
         others = [percent(score.get(name)) for name in ("global", "local", "pooled")]
         alone = f"G alone {others[0]}, each hospital {others[1]}"
         yield "without a coalition", f"{alone}, all data pooled {others[2]}"
+    yield from defence_rows(facts.bounds, facts.search)
     if facts.privacy is not None:
         yield "privacy", privacy_words(facts.privacy)
     if facts.trigger_success is not None:

@@ -35,6 +35,7 @@ from ..scenario.scenario import Scenario
 from ..text.shell import command_line
 from . import RUNS_FOLDER
 from .anchoring import keep_anchor
+from .defences import search_result
 from .dosing import dosing_yardsticks
 from .norm_proofs import count_proofs
 from .recorded import packed
@@ -227,6 +228,11 @@ def _with_measurements(
     norm = coalition.plan.norm
     if norm is not None:
         summary = replace(summary, proofs=count_proofs(outcome, norm.quantizer.clip))
+        if norm.rule.adaptive is not None:
+            bounds = tuple(norm.at(row.bound_step).quantizer.clip for row in outcome.defences)
+            summary = replace(summary, bounds=bounds)
+        if norm.rule.search is not None:
+            summary = replace(summary, search=search_result(outcome.defences))
     if scenario.validation.score == "return" and summary.test_recalls:
         summary = replace(summary, dosing=dosing_yardsticks(coalition.cohort, summary.test_recalls))
     joint = scenario.protection is not None and scenario.protection.aggregation == "he-threshold"

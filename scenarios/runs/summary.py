@@ -17,6 +17,7 @@ from tclearn.ledger.storage.durability import read_regular
 
 from ..runtime.findings import Status
 from ..screening.result import Screening
+from .defences import SearchResult
 from .dosing import DosingYardsticks
 from .errors import ReportError
 from .norm_proofs import NormProofs
@@ -178,6 +179,10 @@ class Summary:
     """By a number of hospitals, what part of T is told right whatever they handed in last."""
     trigger_success: int | None = None
     """What part of the patients whom a backdoor is about it gets its way with, in millionths."""
+    bounds: tuple[float, ...] | None = None
+    """The adaptive norm bound in each round."""
+    search: SearchResult | None = None
+    """What the search for a poisoner did."""
     privacy: GivenAway | None = None
     """What updates say of patients, where they are noised."""
     accused: Mapping[str, int] | None = None

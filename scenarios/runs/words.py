@@ -9,6 +9,7 @@ from ..scenario.load import brings_code
 from ..scenario.scenario import Scenario
 from ..text.parts import Facts, Part, bold
 from ..text.words import percent, plural, seconds, size
+from .defences import defence_rows
 from .dosing import dosing_rows
 from .norm_proofs import proof_rows
 from .summary import FAILED, RUNNING, Cheats, GivenAway, Judged, Summary
@@ -66,6 +67,7 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
     for faulty, part in (facts.certified or {}).items():
         whoever = "1 hospital" if faulty == "1" else f"{faulty} hospitals"
         yield "certified", f"{percent(part)} on T, whatever {whoever} handed in last"
+    yield from defence_rows(facts.bounds, facts.search)
     if facts.privacy is not None:
         yield "privacy", privacy_words(facts.privacy)
     if facts.trigger_success is not None:

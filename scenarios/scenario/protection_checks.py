@@ -5,7 +5,8 @@ from collections.abc import Iterator, Sequence
 from tclearn.ledger.format.protection import MEMBERS_MAX, MEMBERS_MIN
 
 from .checks import Break, Path
-from .sections import ProtectionSection, ProtocolSection
+from .faults import Fault, Poison
+from .sections import ProofSection, ProtectionSection, ProtocolSection
 
 
 def breaks_in_protection(
@@ -57,6 +58,32 @@ def breaks_in_privacy(*, fit: str, reviewed: bool) -> Iterator[Break]:
     if reviewed:
         why = "reviewers receive training images, so no epsilon would hold"
         yield ("review",), f"{why}; remove review or privacy"
+
+
+def breaks_in_defences(
+    proof: ProofSection | None,
+    protection: ProtectionSection | None,
+    faults: Sequence[Fault],
+    *,
+    pipeline: bool,
+    score: str,
+) -> Iterator[Break]:
+    """Check the adaptive bound and the search, and the attacks that evade it."""
+    adaptive, search = proof and proof.adaptive, protection and protection.search
+    if proof and adaptive and adaptive.floor > (highest := proof.norm_bound / adaptive.factor):
+        expected = f"expected at most {highest:g}, one step below norm_bound"
+        yield ("proof", "adaptive", "floor"), f"{expected}, found {adaptive.floor:g}"
+    if protection and search and protection.aggregation != "masking":
+        found = f"found '{protection.aggregation}'"
+        yield ("protection", "search"), f"needs aggregation 'masking', {found}"
+    if search and score == "return":
+        yield ("protection", "search"), "needs the gradient of a classifier's loss, found a policy"
+    if pipeline and adaptive:
+        why = "with proof.adaptive, the next bound is known only after the decision"
+        yield ("training", "pipeline"), f"{why}; remove one of the two"
+    for index, fault in enumerate(faults):
+        if isinstance(fault, Poison) and fault.evades and not search:
+            yield ("faults", index, "evades"), "there is no search to evade; add protection.search"
 
 
 def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:

@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from tclearn.crypto.norm_proof import (
     Context,
+    HalfSpace,
     Params,
     commit,
     layered_parameters,
@@ -122,7 +123,11 @@ class Forgery:
 
 
 def forge(
-    params: Params, values: Ints, cheat: Cheat | None = None, context: Context = CONTEXT
+    params: Params,
+    values: Ints,
+    cheat: Cheat | None = None,
+    context: Context = CONTEXT,
+    within: Sequence[HalfSpace] = (),
 ) -> Forgery:
     """Make a proof for a vector that may have any norm."""
     cheat = cheat or Cheat()
@@ -130,8 +135,10 @@ def forge(
     opening = commit(params, values, cheat.randomness)
     stream = Stream(b"forger" + cheat.randomness)
     slack = cheat.slack or [[0, 0, 0, 0] for _ in params.layers]
-    witness = fill(matrices, opening.payload, None, slack, stream)
-    h1 = transcript.h_1(transcript.h_0(matrices, None, context), opening.residues, witness.t_a)
+    witness = fill(matrices, opening.payload, None, slack, stream, within)
+    h1 = transcript.h_1(
+        transcript.h_0(matrices, None, context, within), opening.residues, witness.t_a
+    )
     constants: list[int] = []
     with recklessness() as patch:
         watch_constants(patch, constants, cheat.hide_constant)

@@ -333,7 +333,7 @@ def test_a_poisoner_within_the_bound_costs_rounds_and_nobody_is_blamed(tmp_path:
     found = run(tmp_path, HIDDEN, faults=turned, proof={"norm_bound": 8.0}, rounds=3)
     rounds = ["collected", "accepted", *["collected", "rejected"] * 2]
     assert found.types == ["epoch", *rounds, "end"]
-    assert set(found.verdicts.values()) == {"held"}
+    assert found.outcome.unexpected == ("learning",)
     assert not found.outcome.accused
     assert not found.report.recorded
 

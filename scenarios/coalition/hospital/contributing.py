@@ -11,6 +11,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.search import SearchStage
 
 from ...runtime.payload import Compute, Effects, Post, Wait
 from ..state.memory import Training
@@ -56,7 +57,7 @@ class Contributing:
         self._awaited_count = len(self.aggregation.authors)
         if slot.node in slot.state.excluded:
             return ()  # it leads only if all are excluded, and then only to end the ledger
-        if not self.aggregation.has_keys:
+        if not self.aggregation.has_keys or not slot.state.search.admits(slot.node):
             return self._wait() if slot.leads else ()
         if not slot.leads and not self._averages:
             return ()
@@ -75,6 +76,8 @@ class Contributing:
         draft = slot.candidates.get(answer.candidate)
         if not slot.scenario.training.pipeline or not answer.accept or draft is None:
             return ()
+        if state.search.stage is not SearchStage.IDLE:
+            return ()  # the rules of the next round depend on the decision
         number = slot.number + 1
         begun = training is not None and training.slot >= number
         ends = state.round_count + 1 >= slot.scenario.rounds
@@ -110,6 +113,8 @@ class Contributing:
         slot = self._slot
         if not slot.learner.charge(slot.mine.budget, slot.number, training.update):
             return self._abstain("privacy budget spent")
+        if not slot.learner.can_prove(slot.number):  # booked too: abstaining reveals something
+            return self._abstain("the update goes against the gradient on G")
         self._own, cost = self.aggregation.contribute(training.update)
         return (Compute(cost, _PROVEN, self._slot.number),) if cost else self._submit(self._own)
 

@@ -11,6 +11,7 @@ from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.epoch import EpochCandidate
+from tclearn.ledger.format.norm import direction_digest
 from tclearn.ledger.format.notice import EvidenceNotice
 from tclearn.ledger.hiding.collecting import holds_packets
 from tclearn.ledger.standing import refusal_of
@@ -25,6 +26,8 @@ from ..wire.messages import EXHIBIT_SIGNATURES, Draft
 
 COMBINED_REASON = "not-combined"
 """Reason of a verdict on a model that is not what the updates of its round make."""
+DIRECTION_REASON = "direction"
+"""Reason of a verdict on a collection whose direction is not that of the gradient on G."""
 END_REASON = "end"
 """Reason of a verdict on an end candidate that is not what this replica holds."""
 KEYS_REASON = "keys"
@@ -47,6 +50,8 @@ def judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Validated
         case ModelCandidate():
             return _judge_model(slot, name, candidate, draft)
         case CollectionCandidate():
+            if candidate.direction != direction_digest(slot.learner.direction):
+                return 1, Validated(number, name, accept=False, reason=DIRECTION_REASON, scores=())
             keys = mine.masks
             sound = keys is None or holds_packets(candidate, draft.pledges, keys, number)
             return 1, Validated(number, name, sound, REASON_SOUND if sound else PACKETS_REASON, ())

@@ -13,6 +13,8 @@ from tclearn.ledger.format.collection import CollectionCandidate, check_pledge
 from tclearn.ledger.format.norm import (
     NormRule,
     check_committed,
+    check_direction,
+    check_short_count,
     check_total,
 )
 from tclearn.ledger.format.notice import EvidenceNotice, Notice
@@ -168,6 +170,7 @@ def check_proofs(
         if len(files) != 1 or sha256(files[0]) != candidate.total:
             raise Violation("BAD_PROOF_FILE", "the total of the collection", "other files")
         check_total(rule, collected.commitments, files[0])
+        check_short_count(rule, candidate.short_count, files[0])
         return
     if len(files) != 1 + len(candidate.updates) or sha256(files[0]) != candidate.total:
         raise Violation("BAD_PROOF_FILE", "the total and a proof of each update", "other files")
@@ -179,6 +182,7 @@ def check_proofs(
     for entry, file in zip(candidate.updates, proven, strict=True):
         check_committed(rule, entry, file)
     check_total(rule, [file.commitment for file in proven], total)
+    check_short_count(rule, candidate.short_count, total)
 
 
 def _check_collection(
@@ -197,7 +201,8 @@ def _check_collection(
     members = epoch_of(state).said.members
     hidden = zip(candidate.updates, files[1 : 1 + count], files[1 + count :], strict=True)
     for entry, proof, pledge in hidden:
-        verifier.check_proof(rule, entry, core.slot, core.prev, candidate.base, proof)
+        file = verifier.check_proof(rule, entry, core.slot, core.prev, candidate.base, proof)
+        check_direction(entry, file, candidate.direction)
         check_pledge(entry, pledge, members)
 
 

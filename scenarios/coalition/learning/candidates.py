@@ -4,6 +4,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.candidate import Candidate, ModelClaim
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.model import ModelFile
+from tclearn.ledger.format.norm import NormRule, short_count_in
 
 
 def model_file(candidate: Candidate) -> ModelFile:
@@ -18,11 +19,15 @@ def model_candidate(
     scheme: str,
     updates: tuple[UpdateEntry, ...],
     total: bytes = b"",
+    rule: NormRule | None = None,
 ) -> ModelCandidate:
     """What the ledger records of a candidate."""
     score = candidate.claim.global_score_ppm
     opens = sha256(total) if total else None
-    return ModelCandidate(model_file(candidate), base, scheme, score, updates, opens)
+    short_count = None if rule is None else short_count_in(rule, total)
+    return ModelCandidate(
+        model_file(candidate), base, scheme, score, updates, opens, short_count=short_count
+    )
 
 
 def claim_of(candidate: ModelCandidate) -> ModelClaim:

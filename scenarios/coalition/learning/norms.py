@@ -1,5 +1,6 @@
 """Proving the norm of updates in a simulation: from a delta to integers, a commitment, a proof."""
 
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
@@ -13,15 +14,20 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import commit, decode_payload, encode_payload, prove
 from tclearn.crypto.norm_proof.commitment import collect
 from tclearn.fl.quantize import QuantizedUpdate, Quantizer, dequantize, quantize
+from tclearn.fl.update import norm_of
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.norm import (
     NormRule,
     ProofFile,
     encode_proof_file,
+    half_spaces,
     params_of,
     proof_context,
 )
+from tclearn.ledger.format.update_rules import AdaptiveRule, SearchRule
 from tclearn.ledger.hiding.collecting import Place
+
+from ...scenario.sections import ProofSection, ProtectionSection
 
 _RANDOMNESS_LABEL = "tclearn/proof-randomness/v1"
 
@@ -49,10 +55,17 @@ class Norm:
     encrypted: bool = False
     """Whether what opens a commitment is encrypted: then a leader sees no single update."""
 
+    def at(self, step: int) -> "Norm":
+        """The same, so many steps of an adaptive bound lower."""
+        if self.rule.adaptive is None:
+            return self
+        clip = self.quantizer.clip * self.rule.adaptive.share_at(step)
+        return replace(self, quantizer=replace(self.quantizer, clip=clip))
+
     def integers(
         self, delta: torch.Tensor, generator: np.random.Generator, *, clip: bool
     ) -> NDArray[np.int64]:
-        """The integers of an update, int64[n_params].
+        """The integers of an update; with an adaptive bound, then whether it is below the bound.
 
         Args:
             delta: float32[n_params].
@@ -62,16 +75,30 @@ class Norm:
         # No integer stands for what is not finite: of an attack, or of a training that diverged.
         delta = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
         if clip:
-            return quantize(self.quantizer, delta, generator).values
-        scaled = delta.to(torch.float64).numpy() * self.quantizer.scale
-        entries: NDArray[np.int64] = np.clip(np.trunc(scaled), -_ENTRY_MAX, _ENTRY_MAX).astype(
-            np.int64
-        )
-        return entries
+            values = quantize(self.quantizer, delta, generator).values
+        else:
+            scaled = delta.to(torch.float64).numpy() * self.quantizer.scale
+            values = np.clip(np.trunc(scaled), -_ENTRY_MAX, _ENTRY_MAX).astype(np.int64)
+        if self.rule.adaptive is None:
+            return values
+        return np.append(values, int(norm_of(delta) < self.quantizer.clip))
+
+    def follows(self, values: NDArray[np.int64], direction: bytes | None) -> bool:
+        """Whether the direction proof, if one is required, can be made for these integers."""
+        return direction is None or half_spaces(self.rule, direction)[-1].margin(values) >= 0
+
+    def projected(self, values: NDArray[np.int64], direction: bytes) -> NDArray[np.int64]:
+        """An attacker's integers, moved along a direction until they just pass its proof."""
+        space, moved = half_spaces(self.rule, direction)[-1], values
+        shift = -space.margin(values) / max(int(space.normal @ space.normal), 1)
+        while space.margin(moved) < 0:  # truncation may fall short
+            moved = np.trunc(values + shift * space.normal).astype(np.int64)
+            shift *= 1.01
+        return moved
 
     def update_of(self, values: NDArray[np.int64]) -> torch.Tensor:
         """The delta that integers stand for, float32[n_params]."""
-        return dequantize(QuantizedUpdate(values, self.quantizer.scale))
+        return dequantize(QuantizedUpdate(values[: self.rule.length], self.quantizer.scale))
 
     def mean_in(self, total: bytes, count: int) -> torch.Tensor:
         """The mean of some updates from what opens the sum of their commitments, float32[n_params].
@@ -86,7 +113,7 @@ class Norm:
         Raises:
             ProofError: The file has another size.
         """
-        values = self.integers_in(total)
+        values = self.integers_in(total)[: self.rule.length]
         return torch.from_numpy((values / (self.quantizer.scale * count)).astype(np.float32))
 
     def integers_in(self, total: bytes) -> NDArray[np.int64]:
@@ -97,6 +124,23 @@ class Norm:
         """
         params = params_of(self.rule)
         return collect(params, decode_payload(params, total))
+
+
+def adaptive_rule(proof: ProofSection) -> AdaptiveRule | None:
+    """The rule of the genesis for `proof.adaptive`."""
+    section = proof.adaptive
+    if section is None:
+        return None
+    steps = math.floor(round(math.log(proof.norm_bound / section.floor, section.factor), 9))
+    return AdaptiveRule(steps, round(section.factor * 1_000_000), section.quantile_ppm)
+
+
+def search_rule(protection: ProtectionSection | None) -> SearchRule | None:
+    """The rule of the genesis for `protection.search`."""
+    if protection is None or protection.search is None:
+        return None
+    section = protection.search
+    return SearchRule(section.after, section.rounds, section.tolerance_ppm)
 
 
 def proven(
@@ -123,10 +167,12 @@ def proven(
     opening = commit(params, values, secrets[0])
     entry = UpdateEntry(author, sha256(opening.commitment), sample_count)
     context = proof_context(rule, entry, place.slot, place.parent, place.base)
+    within = half_spaces(rule, None)
     try:
-        proof = prove(opening, context, secrets[1])
+        proof = prove(opening, context, secrets[1], within=within)
     except ProofError:  # too long: only a cheat gets here, and proves something else
-        proof = prove(commit(params, np.zeros_like(values), secrets[0]), context, secrets[1])
+        zeros = commit(params, np.zeros_like(values), secrets[0])
+        proof = prove(zeros, context, secrets[1], within=within)
     file = encode_proof_file(ProofFile(opening.commitment, proof))
     return Proven(replace(entry, proof=sha256(file)), file, written(opening.payload))
 

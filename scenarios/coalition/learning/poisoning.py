@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.attack import Attack, Target
 from tclearn.fl.cohort import Cohort
+from tclearn.ledger.search import SearchStage
 
 from ...errors import MisfitError
 from ...scenario.checks import Path, known_as
@@ -48,6 +49,15 @@ class Poisoning:
 
     grows: bool = False
     """Whether its strength grows by as much in every round."""
+
+    evades: str | None = None
+    """Which part of a search it evades: see `Poison.evades`."""
+
+    def pauses(self, stage: SearchStage) -> bool:
+        """Whether it behaves at this stage of a search."""
+        if self.evades == "search":
+            return stage is not SearchStage.IDLE
+        return self.evades == "groups" and stage is SearchStage.GROUPS
 
     def active(self, slot: int) -> bool:
         """Whether it attacks in this round."""
@@ -97,7 +107,7 @@ def poisonings_of(
             attacks = _attacks(fault, cohort, ("faults", index))
             how = fault.from_round, fault.until_round, fault.forges, fault.claims
             grows = isinstance(fault, Scanner)
-            made = [Poisoning(each, *how, grows) for each in attacks]
+            made = [Poisoning(each, *how, grows, fault.evades) for each in attacks]
             found[fault.hospital] = (*found.get(fault.hospital, ()), *made)
     return found
 

@@ -41,6 +41,7 @@ from ...runtime.findings import CONDITIONAL, NOBODY, Finding, Invariant, Status
 from ...runtime.trace import short
 from ...scenario.faults import hospital_of
 from ..learning.poisoning import Poisoning
+from .defences import DefenceLog
 from .lost_rounds import LostRounds, Outages
 
 _AT_REST = "nothing is left to happen"
@@ -87,6 +88,8 @@ class InvariantChecker:
         first = self._start = chain.start(genesis, core_hash(genesis.core))
         self._chains: dict[str, ChainState] = dict.fromkeys(sorted(honest), first)
         self._lost_rounds = LostRounds(first, outages or Outages())
+        self.defences = DefenceLog(first)
+        """What the adaptive bound and the search did."""
         self.genesis = genesis
         """The first block of every replica."""
         once = first.genesis.protocol == "majority"
@@ -150,9 +153,9 @@ class InvariantChecker:
             return
         self._check_agreement(instance, block, time_us)
         self._check_quarantine(instance, block, time_us)
+        self._check_containment(instance, block, time_us)
         self._check_chain(instance, block, time_us)
         self._check_validity(instance, block, time_us)
-        self._check_containment(instance, block, time_us)
 
     def accused(self, instance: str, evidence: Evidence, time_us: int) -> Conviction | None:
         """Judge what a hospital takes for evidence; None where it proves nothing."""
@@ -306,6 +309,7 @@ class InvariantChecker:
             reason = f"{instance} broke its chain at height {height}: {violation}"
             self._violate(Invariant.CHAIN, reason, time_us)
         else:
+            self.defences.appended(block, self._chains[instance])
             self._lost_rounds.appended(block, self._chains[instance], time_us)
 
     def _check_validity(self, instance: str, block: Block, time_us: int) -> None:
@@ -329,9 +333,10 @@ class InvariantChecker:
         if block.core.type is not RecordType.ACCEPTED or not isinstance(body, ModelCandidate):
             return
         slot = self._trained_in(block.core.slot, body)
+        stage = self._chains[instance].search.stage
         for entry in body.updates:
-            attacks = self._poisonings.get(entry.author, ())
-            if any(each.active(slot) for each in attacks):
+            attacks = [each for each in self._poisonings.get(entry.author, ()) if each.active(slot)]
+            if attacks and not any(each.pauses(stage) for each in attacks):
                 reason = (
                     f"{instance} recorded at height {block.core.height} an accepted model with the "
                     f"poisoned update of {entry.author}"

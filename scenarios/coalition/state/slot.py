@@ -47,6 +47,7 @@ class Slot:
         """Files, keys and memory, which outlive the slot."""
         self.config = mine.config
         self.learner = mine.learner
+        self.learner.follow(state.search.stage, state.bound_step, self.model)
         self.signer = mine.signer
         self.scenario = shared.scenario
         self.costs = shared.coalition.costs

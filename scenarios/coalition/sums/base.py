@@ -109,12 +109,13 @@ class Aggregation(ABC):
     def train(self, number: int, base: Digest, file: bytes) -> tuple[Update, Cost]:
         """Train the update of a slot from a model; also return the simulated time.
 
-        After a failed round, hidden updates are trained on a random half of the records. Otherwise
-        the difference of the two sums would reveal an update that is in only one of them.
+        After a failed round and in group tests, hidden updates are trained on a random half of the
+        records. Otherwise the difference of two sums would reveal an update that is in only one.
         """
         slot = self._slot
         repeated = not slot.state.is_new and base == slot.state.model.tensors
-        update = slot.learner.train(number, file, drawn=self.hides and repeated)
+        drawn = self.hides and (repeated or bool(slot.state.search.groups))
+        update = slot.learner.train(number, file, drawn=drawn)
         needed_us = slot.costs.train_us(slot.learner.train_count, slot.scenario.training.epochs)
         return update, {Work.TRAIN: needed_us}
 
@@ -168,7 +169,7 @@ class Aggregation(ABC):
         slot, entries = self._slot, tuple(part.entry for part in parts)
         base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
         return slot.propose(
-            model_candidate(model, base, scheme, entries, total),
+            model_candidate(model, base, scheme, entries, total, slot.state.genesis.norm),
             model.file,
             attestations_of(parts),
             proofs=tuple(part.proof for part in parts if part.proof),

@@ -9,8 +9,10 @@ from dataclasses import replace
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.update import Update
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.norm import check_direction, direction_digest
 from tclearn.ledger.hiding.collecting import Hidden, Place, check_hidden, collected
-from tclearn.ledger.state import epoch_of
+from tclearn.ledger.state import epoch_of, roster_of
 
 from ...errors import SimulationError
 from ...runtime.payload import Cost, Effects, Work
@@ -25,8 +27,9 @@ class MaskedAggregation(Aggregation):
 
     @property
     def authors(self) -> Set[NodeId]:
-        """The hospitals that have the keys of the epoch."""
-        return super().authors & set(epoch_of(self._slot.state).said.members)
+        """The hospitals that have the keys of the epoch, and that the search admits."""
+        state = self._slot.state
+        return set(filter(state.search.admits, roster_of(state).nodes))
 
     @property
     def has_keys(self) -> bool:
@@ -59,7 +62,10 @@ class MaskedAggregation(Aggregation):
 
     def check(self, message: UpdateMessage) -> Contribution:
         """Check the proof, and that the masked update matches its author's pledge."""
-        self._check_proof(message, committed=False)
+        if not self._slot.state.search.admits(message.entry.author):
+            raise Violation("BAD_AUTHOR", "an author that the search admits", message.entry.author)
+        file = self._check_proof(message, committed=False)
+        check_direction(message.entry, file, direction_digest(self._slot.learner.direction))
         check_hidden(self._rule, message.entry, message.pledge, message.payload, self._slot.state)
         files = (message.proof, message.payload, message.pledge)
         return Contribution(None, message.entry, message.signature, *files)
@@ -67,10 +73,11 @@ class MaskedAggregation(Aggregation):
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the collection with its masked sum, unless too few updates arrived."""
         slot, interposer = self._slot, self._slot.config.interposer
-        if len(parts) < epoch_of(slot.state).threshold:
+        if len(parts) < slot.state.search.authors_min(epoch_of(slot.state).threshold):
             return ()
         entries = tuple(part.entry for part in parts)
-        candidate, masked = collected(entries, [part.payload for part in parts], slot.state)
+        payloads, direction = [part.payload for part in parts], slot.learner.direction
+        candidate, masked = collected(entries, payloads, slot.state, direction_digest(direction))
         if interposer is not None and interposer.adds_wrongly(slot.number):
             masked = bytes([masked[0] ^ 1]) + masked[1:]
             candidate = replace(candidate, masked=sha256(masked))

@@ -98,7 +98,7 @@ class Unmasking:
             return () if motion is None else slot.propose(*motion)
         model = slot.learner.opened(slot.model, total, len(updates))
         base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
-        candidate = model_candidate(model, base, scheme, updates, total)
+        candidate = model_candidate(model, base, scheme, updates, total, slot.state.genesis.norm)
         candidate = replace(candidate, collection=self._collection.value)
         return slot.propose(candidate, model.file, total=total)
 

@@ -43,6 +43,11 @@ class Poison(BaseFault):
     claims: Annotated[int, Field(ge=1, le=1_000_000)] = 1
     """How many times the rows that it has it says to have learned from."""
 
+    evades: Literal["direction", "groups", "search"] | None = None
+    """How it evades `protection.search`: it bends its update until the direction proof passes
+    (`direction`), also behaves while groups are tested (`groups`), or behaves throughout
+    (`search`)."""
+
     accepts: bool = False
     """Whether it also accepts every candidate, whatever its data say."""
 

@@ -1,10 +1,10 @@
-# hospital-4 keeps to the bound of norms, and turns its hidden update round. Everybody sees that the mean of
-# all updates does harm, and refuses it; nobody can say whose fault it is. Round after round is lost, and no
-# hospital is quarantined: this is what it costs that nobody sees a single update.
+# From round 3, hospital-4 reverses its masked update and stays within the norm bound. The model is rejected, and a
+# search begins: every hospital must prove that its update does not go against the gradient on G. hospital-4 cannot,
+# and is suspended as a suspect; no update is opened. Without `search`, every round from the third is lost.
 scenario: hidden-poisoner
-description: A hospital poisons its masked update within the norm bound; every round is rejected, and it cannot be identified.
+description: A hospital poisons its masked update within the norm bound; direction proofs expose it, and learning goes on.
 seed: 42
-rounds: 5
+rounds: 6
 hospitals: 5
 
 training:
@@ -15,8 +15,7 @@ proof:
 
 protection:
   aggregation: masking
+  search: {rounds: 10}
 
 faults:
   - {kind: poison, hospital: last-1, attack: sign-flip, factor: 20, from_round: 3}
-
-expect: {learning: violated}

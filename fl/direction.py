@@ -1,0 +1,39 @@
+"""The direction in which the loss on G falls fastest, as small integers for a direction proof.
+
+Source: docs/quiet-attackers.md.
+"""
+
+from typing import Final
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+from torch.nn.functional import cross_entropy
+
+from .cohort import Samples
+from .model import ModelSpec, Weights, as_tensors, scores
+
+_BATCH_ROWS: Final = 1024
+_ENTRY_MAX: Final = np.iinfo(np.int8).max
+
+
+def descent_direction(
+    spec: ModelSpec, weights: Weights, samples: Samples, norm_max: int
+) -> NDArray[np.int8]:
+    """Return the negative gradient of the loss, scaled to at most a norm, int8[n_params].
+
+    It is zero where the gradient is zero or not finite.
+    """
+    features, labels = as_tensors(spec, samples)
+    leaves = {name: weights[name].detach().clone().requires_grad_() for name in sorted(weights)}
+    descent = np.zeros(sum(each.numel() for each in leaves.values()))
+    for start in range(0, len(labels), _BATCH_ROWS):
+        rows = slice(start, start + _BATCH_ROWS)
+        loss = cross_entropy(scores(spec, leaves, features[rows]), labels[rows], reduction="sum")
+        parts = torch.autograd.grad(loss, list(leaves.values()), materialize_grads=True)
+        descent -= torch.cat([each.flatten() for each in parts]).numpy()
+    if not (np.isfinite(descent).all() and descent.any()):
+        return np.zeros(len(descent), np.int8)
+    scale = min(norm_max / np.sqrt(np.square(descent).sum()), _ENTRY_MAX / np.abs(descent).max())
+    found: NDArray[np.int8] = np.trunc(descent * scale).astype(np.int8)
+    return found

@@ -1,0 +1,59 @@
+"""Optional parts of a norm rule: the adaptive bound and the search for a poisoner.
+
+    adaptive    {steps, factor, quantile}
+    search      {after, rounds, tolerance}
+
+Source: docs/quiet-attackers.md; docs/ledger-format.md.
+"""
+
+from dataclasses import dataclass
+from typing import Annotated, Final
+
+from .scalars import Positive
+
+_MILLION: Final = 1_000_000
+
+STEPS_MAX: Final = 1000
+"""The most steps from the ceiling of an adaptive bound to its floor."""
+DIRECTION_NORM_MAX: Final = 2048
+"""The largest norm of the integers of a direction."""
+
+
+@dataclass(frozen=True, slots=True)
+class AdaptiveRule:
+    """A bound that follows a quantile of the norms: at step k it is the ceiling over factor^k.
+
+    Proofs are about integers and keep their bound B; a step changes what an integer is worth.
+    """
+
+    step_count: Annotated[int, "steps", range(1, STEPS_MAX + 1)]
+    """The last step: the floor."""
+    factor_ppm: Annotated[int, "factor", range(_MILLION + 1, 10 * _MILLION + 1)]
+    """The ratio of the bounds of two neighbouring steps, in millionths."""
+    quantile_ppm: Annotated[int, "quantile", range(1, _MILLION)]
+    """The share of updates that should be shorter than the bound, in millionths."""
+
+    def step_after(self, step: int, short_count: int, author_count: int) -> int:
+        """The step after a round in which so many authors reported an update below the bound."""
+        surplus = short_count * _MILLION - author_count * self.quantile_ppm
+        return min(max(step + (surplus > 0) - (surplus < 0), 0), self.step_count)
+
+    def share_at(self, step: int) -> float:
+        """The bound at a step, as a share of the ceiling: one exactly rounded division."""
+        return float(_MILLION**step / self.factor_ppm**step)
+
+
+@dataclass(frozen=True, slots=True)
+class SearchRule:
+    """When and how the coalition searches for a poisoner: see `ledger.search`."""
+
+    after: Positive
+    """Rejected models in a row that start a search."""
+    round_count: Annotated[Positive, "rounds"]
+    """Rounds for which a suspect is suspended, or direction proofs are required."""
+    tolerance_ppm: Annotated[int, "tolerance", range(_MILLION + 1)]
+    """How far an update may go against the direction, in millionths of the norm bound."""
+
+    def offset(self, bound: int, direction_norm: int) -> int:
+        """T in the inequality <direction, update> + t >= 0, for updates within this bound."""
+        return self.tolerance_ppm * bound * direction_norm // _MILLION

@@ -1,0 +1,87 @@
+"""Groups whose sums locate a poisoner without revealing a single update. Pure.
+
+Hospitals are dealt at random into 2^k cells. Each bit of the cell number splits them into two
+groups, and a poisoner is in exactly one group of each split. A design is used only if no linear
+combination of its sums, less the updates of f colluders, has fewer than two honest authors.
+
+Source: docs/quiet-attackers.md.
+"""
+
+from collections.abc import Sequence, Set
+from functools import lru_cache
+from math import gcd
+from typing import Final
+
+from tclearn.crypto.digest import Digest, digest
+from tclearn.crypto.keys.identity import NodeId
+
+SPLITS_MAX: Final = 4
+"""The most splits of a design: the check takes exponential time in their number."""
+
+Matrix = Sequence[Sequence[int]]
+"""A row for each sum, a column for each author."""
+
+
+def draw_groups(
+    authors: Set[NodeId], colluders: int, suspects_max: int, seed: Digest
+) -> tuple[frozenset[NodeId], ...]:
+    """Return the groups to test, in order; none where the authors are too few.
+
+    The same authors and seed give the same groups, so a repeated search opens no new combination.
+
+    Args:
+        authors: Of the sum that was rejected.
+        colluders: f.
+        suspects_max: How many hospitals can be left out; no cell is larger.
+        seed: Determines the draw.
+    """
+    order = sorted(authors, key=lambda node: digest("tclearn/groups/v1", [seed, node]))
+    return tuple(
+        frozenset(node for node, inside in zip(order, row, strict=True) if inside)
+        for row in design(len(order), colluders, suspects_max)
+    )
+
+
+@lru_cache(64)
+def design(count: int, colluders: int, suspects_max: int) -> Matrix:
+    """Return the safe design with the smallest cells for so many authors; empty if none exists."""
+    for splits in range(min(SPLITS_MAX, count.bit_length() - 1), 0, -1):
+        if count > suspects_max << splits:
+            break
+        rows = tuple(
+            tuple(int((place >> bit) % 2 == side) for place in range(count))
+            for bit in range(splits)
+            for side in (0, 1)
+        )
+        if fewest_authors(rows) >= colluders + 2:
+            return rows
+    return ()
+
+
+def fewest_authors(sums: Matrix) -> int:
+    """Return the fewest authors in a nonzero linear combination of sums; 0 if there is none.
+
+    Such a combination is determined by rank - 1 authors that it cancels. Every choice of them is
+    eliminated in turn, in exact integers. Authors with equal columns cancel together.
+    """
+    columns = list(zip(*sums, strict=True))
+    return _fewest(sums, sorted({columns.index(column) for column in columns}))
+
+
+def _fewest(sums: Matrix, authors: Sequence[int]) -> int:
+    rows = [row for row in sums if any(row)]
+    found = [len(row) - row.count(0) for row in rows]
+    for number, author in enumerate(authors if len(rows) > 1 else (), 1):
+        pivot = next((row for row in rows if row[author]), None)
+        if pivot is not None:
+            without = {_cancelled(row, pivot, author) for row in rows}
+            found.append(_fewest(sorted(without), authors[number:]))
+    return min(filter(None, found), default=0)
+
+
+def _cancelled(row: Sequence[int], pivot: Sequence[int], author: int) -> tuple[int, ...]:
+    """The combination of two rows without an author, scaled so that multiples are equal."""
+    found = [a * pivot[author] - b * row[author] for a, b in zip(row, pivot, strict=True)]
+    sign = -1 if next(filter(None, found), 0) < 0 else 1
+    divisor = sign * (gcd(*found) or 1)
+    return tuple(each // divisor for each in found)
