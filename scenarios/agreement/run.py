@@ -21,7 +21,7 @@ from ..runtime.findings import NOBODY
 from ..runtime.host import Host
 from ..runtime.network import Network, open_network
 from ..runtime.own_adversary import OwnAdversary
-from ..runtime.plan import Plan, plan_of
+from ..runtime.plan import RunPlan, plan_of
 from ..runtime.protocols import protocol_kind
 from ..runtime.trace import Hear
 from ..scenario.faults import hospital_of
@@ -123,7 +123,7 @@ def _run(trial: Trial, hear: Hear | None) -> TrialOutcome:
 
 
 def _adversary(
-    trial: Trial, plan: Plan, clock: Clock, checker: Checker, trust: Trust
+    trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, trust: Trust
 ) -> OwnAdversary | None:
     """The user's adversary, which begins before everybody else; None if there is none."""
     if plan.adversary is None:
@@ -144,7 +144,7 @@ def _adversary(
 
 
 def _hosts_of(
-    trial: Trial, plan: Plan, clock: Clock, checker: Checker, hear: Hear | None
+    trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, hear: Hear | None
 ) -> tuple[Network, list[tuple[Host, Digests]]]:
     """Make every host; each starts at time 0."""
     network = open_network(clock, plan.links)

@@ -1,6 +1,6 @@
-"""One run: found the coalition, let events happen, say what came out."""
+"""Simulates one run of a founded coalition."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
@@ -8,7 +8,6 @@ from typing import Protocol
 
 from tclearn.consensus.messages import Input, Node, Output
 from tclearn.consensus.quorums.masks import Trust
-from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -26,7 +25,7 @@ from ..runtime.instances import InstanceConfig
 from ..runtime.network import open_network
 from ..runtime.nodes import judging_node
 from ..runtime.own_adversary import OwnAdversary
-from ..runtime.plan import Plan, plan_of
+from ..runtime.plan import RunPlan, plan_of
 from ..runtime.trace import Trace, Word
 from ..scenario.scenario import Scenario
 from .barriers import is_over, judge_again, links_after
@@ -76,22 +75,171 @@ def simulate(
 ) -> Outcome:
     """Run a scenario; its ledgers, models and trace are in ``directory`` when this returns.
 
-    Args:
-        scenario: What to run.
-        coalition: Founded on it.
-        directory: Where to write.
-        progress: Told of each height.
-        stopped: Asked whether to stop.
-        follower: Told of all that happens, where somebody wants to look; changes nothing.
-        barrier: Where it goes on; None for a new run.
+    A `follower` sees every event and changes none. With a `barrier`, the run resumes from there.
 
     Raises:
-        StoreError: When the run cannot be written.
+        StoreError: The run cannot be written.
     """
     if scenario.seals_files:
         directory.seal(files_key(scenario, coalition))
-    clock = Clock(0 if barrier is None else barrier.time_us)
-    scenario = in_slots(expanded(scenario))
+    run = _Simulation(
+        in_slots(expanded(scenario)), coalition, directory, progress, follower, barrier
+    )
+    hear = None if follower is None else follower.traced
+    kept_bytes = None if barrier is None else barrier.trace_bytes
+    with Trace(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
+        run.open_hosts(trace, ledgers)
+        run.start(resumed=barrier is not None)
+        end = run.play(trace, stopped)
+    return run.outcome(trace, end)
+
+
+class _Simulation:
+    """The clock, network, monitor and hosts of one run."""
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        coalition: Coalition,
+        directory: RunStore,
+        progress: Progress,
+        follower: Follower | None,
+        barrier: Barrier | None,
+    ) -> None:
+        self._scenario, self._coalition, self._directory = scenario, coalition, directory
+        self._follower = follower
+        self._plan = plan = _plan_of(scenario, coalition)
+        self._clock = Clock(0 if barrier is None else barrier.time_us)
+        network = open_network(self._clock, links_after(plan.links, barrier))
+        self._meter = TrafficMeter(network, self._overhear, sealed=scenario.seals_messages)
+        self._awaited = plan.awaited or frozenset(scenario.instances)
+        every = scenario.ledger.barrier_every if plan.awaited else None
+        self._segment = RunSegment.after(barrier, every)
+        self._monitor = self._new_monitor(progress)
+        self._hosts: list[tuple[Host, Hospital]] = []
+
+    def _new_monitor(self, progress: Progress) -> RunMonitor:
+        scenario, coalition, plan = self._scenario, self._coalition, self._plan
+        outages = Outages(scenario.faults, scenario.network.gst_us)
+        loss_of = partial(_loss_on_g, coalition.plan, self._directory.models)
+        return RunMonitor(
+            clock=self._clock,
+            stall=StallDetector(self._clock, plan, self._meter.worst_loss),
+            checker=InvariantChecker(
+                coalition.genesis, plan.honest, plan.awaited, coalition.poisonings, outages
+            ),
+            recorder=Recorder(loss_of, len(scenario.founders)),
+            waiting=set(self._awaited),
+            progress=progress,
+            directory=self._directory,
+            segment=self._segment,
+            secrecy=secrecy_of(scenario, coalition, self._directory.models),
+        )
+
+    def _overhear(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
+        if self._follower is not None:
+            self._follower.sent(sender, receivers, message)
+        if self._monitor.secrecy is not None:
+            self._monitor.secrecy.heard(message, self._clock.now_us)
+
+    def open_hosts(self, trace: Trace, ledgers: ExitStack) -> None:
+        """Make every instance, with files that `ledgers` closes."""
+        scenario, coalition, clock = self._scenario, self._coalition, self._clock
+        context = RunContext(
+            clock=clock,
+            network=self._meter,
+            externalized=self._monitor.externalized,
+            hear=trace.add,
+            patience_us=scenario.protocol.catch_up_us,
+            loses_messages=self._plan.loses_messages,
+        )
+        shared = Shared(
+            scenario=scenario,
+            coalition=coalition,
+            directory=self._directory,
+            batch=batch_training_of(scenario, coalition),
+            verifier=Verifier(coalition.chain_id),
+            observer=self._monitor,
+            now=lambda: clock.now_us,
+            hear=trace.add,
+            segment=self._segment,
+            plan=self._plan,
+        )
+        for config in self._plan.configs:
+            hospital = Hospital(config, shared)
+            ledgers.callback(hospital.stop)
+            host = Host(config, context, hospital, partial(self._new_node, config, hospital))
+            self._hosts.append((host, hospital))
+
+    def _new_node(self, config: InstanceConfig, hospital: Hospital) -> Node:
+        """A consensus node with the quorum sets of the next slot; a liar may use its own."""
+        members, name, trust = hospital.replica.state.members, hospital.node, self._coalition.trust
+        own = None if config.interposer is None else config.interposer.trusts
+        if own is not None or name not in members.nodes or members.since != 1:
+            # The node of a non-member gets no input, so any quorum set serves.
+            declared = members.quorum_sets.get(name, next(iter(members.quorum_sets.values())))
+            trust = Trust({**members.quorum_sets, name: own or declared})
+        node = judging_node(self._scenario.protocol, name, trust)
+        if self._follower is None:
+            return node
+        return _Followed(node, config.instance, self._clock, self._follower)
+
+    def start(self, *, resumed: bool) -> None:
+        """Schedule the start of the user's adversary, if there is one, and then of the hosts."""
+        if self._plan.adversary is not None:
+            trust, seed = self._coalition.trust, self._scenario.seed
+            adversary = OwnAdversary(*self._plan.adversary, trust, seed, self._clock, self._held)
+            for host, _ in self._hosts:
+                adversary.join(host)
+            self._clock.call(0, lambda _, __: adversary.start())
+        if resumed:
+            judge_again(self._hosts, self._monitor.checker, self._monitor.recorder)
+        for host, _ in self._hosts:
+            host.begin_again() if resumed else host.join()
+
+    def _held(self, hospital: NodeId, _: int, held: bool) -> None:
+        """A released hospital still counts as Byzantine: its signatures are on the ledger."""
+        if held:
+            self._monitor.corrupted(hospital)
+
+    def play(self, trace: Trace, stopped: Stopped) -> End:
+        """Run from barrier to barrier until the run ends."""
+        end = _run(self._clock, self._monitor, self._scenario, stopped)
+        while end.ending is Ending.FINISHED and is_over(self._segment, self._hosts, self._awaited):
+            self._pass_barrier(trace)
+            end = _run(self._clock, self._monitor, self._scenario, stopped)
+        waits = self._plan.loses_messages or any(host.waits for host, _ in self._hosts)
+        if end.ending is Ending.STALLED and not waits:
+            return End(Ending.FINISHED)  # every retransmission has arrived
+        return end
+
+    def _pass_barrier(self, trace: Trace) -> None:
+        """Stop all hosts, drop all pending events, and restart from the disks."""
+        for host, _ in self._hosts:
+            host.halt()
+        self._clock.forget()
+        barrier = Barrier(self._segment.until or 0, self._clock.now_us, trace.mark())
+        self._directory.keep_barrier(barrier)
+        self._meter.go_over(open_network(self._clock, links_after(self._plan.links, barrier)))
+        self._segment.advance()
+        self._monitor.begin_again(self._awaited)
+        for host, _ in self._hosts:
+            host.begin_again()
+
+    def outcome(self, trace: Trace, end: End) -> Outcome:
+        """The result, without hospitals whose request to join was still open at the end."""
+        known = []
+        for host, hospital in self._hosts:
+            state = hospital.replica.state
+            if state.ended and hospital.node not in state.logs:
+                self._directory.forget(host.instance)
+            else:
+                known.append((host, hospital))
+        scenario, coalition, monitor = self._scenario, self._coalition, self._monitor
+        return conclude(scenario, coalition, monitor, known, self._meter, trace, self._awaited, end)
+
+
+def _plan_of(scenario: Scenario, coalition: Coalition) -> RunPlan:
     plan = plan_of(
         scenario.hospitals,
         scenario.instances,
@@ -103,136 +251,7 @@ def simulate(
     if plan.adversary is not None and scenario.ledger.barrier_every is not None:
         path = ("ledger", "barrier_every")
         raise MisfitError(path, "no run goes on with what an adversary remembered; remove it")
-    outages = Outages(scenario.faults, scenario.network.gst_us)
-    checker = InvariantChecker(
-        coalition.genesis, plan.honest, plan.awaited, coalition.poisonings, outages
-    )
-    loss_of = partial(_loss_on_g, coalition.plan, directory.models)
-    recorder = Recorder(loss_of, len(scenario.founders))
-    network = open_network(clock, links_after(plan.links, barrier))
-    secrecy = secrecy_of(scenario, coalition, directory.models)
-
-    def overhear(sender: str, receivers: tuple[str, ...], message: object) -> None:
-        if follower is not None:
-            follower.sent(sender, receivers, message)
-        if secrecy is not None:
-            secrecy.heard(message, clock.now_us)
-
-    meter = TrafficMeter(network, overhear, sealed=scenario.seals_messages)
-    stall = StallDetector(clock, plan, meter.worst_loss)
-    awaited = plan.awaited or frozenset(scenario.instances)
-    segment = RunSegment.after(barrier, scenario.ledger.barrier_every if plan.awaited else None)
-    monitor = RunMonitor(
-        clock, stall, checker, recorder, set(awaited), progress, directory, segment, secrecy
-    )
-    hear = None if follower is None else follower.traced
-    kept_bytes = None if barrier is None else barrier.trace_bytes
-    with Trace(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
-        patience_us, loses = scenario.protocol.catch_up_us, plan.loses_messages
-        context = RunContext(clock, meter, monitor.externalized, trace.add, patience_us, loses)
-        shared = Shared(
-            scenario=scenario,
-            coalition=coalition,
-            directory=directory,
-            batch=batch_training_of(scenario, coalition),
-            verifier=Verifier(coalition.chain_id),
-            observer=monitor,
-            now=lambda: clock.now_us,
-            hear=trace.add,
-            segment=segment,
-            plan=plan,
-        )
-        hosts = [_host(config, context, shared, follower, ledgers) for config in plan.configs]
-        _let_adversary_in(plan, scenario, coalition, clock, monitor, hosts)
-        if barrier is not None:
-            judge_again(hosts, checker, recorder)
-        for host, _ in hosts:
-            host.join() if barrier is None else host.begin_again()
-        end = _run(clock, monitor, scenario, stopped)
-        while end.ending is Ending.FINISHED and is_over(segment, hosts, awaited):
-            barrier = _halted(hosts, clock, trace, segment)
-            directory.keep_barrier(barrier)
-            meter.go_over(open_network(clock, links_after(plan.links, barrier)))
-            segment.advance()
-            monitor.begin_again(awaited)
-            for host, _ in hosts:
-                host.begin_again()
-            end = _run(clock, monitor, scenario, stopped)
-    waits = plan.loses_messages or any(host.waits for host, _ in hosts)
-    if end.ending is Ending.STALLED and not waits:
-        end = End(Ending.FINISHED)  # what hospitals repeat because of liars has all been heard
-    known = list(_known(hosts, directory))
-    return conclude(scenario, coalition, monitor, known, meter, trace, awaited, end)
-
-
-def _let_adversary_in(
-    plan: Plan,
-    scenario: Scenario,
-    coalition: Coalition,
-    clock: Clock,
-    monitor: RunMonitor,
-    hosts: Iterable[tuple[Host, Hospital]],
-) -> None:
-    """Have the user's adversary, if there is one, begin before everybody else.
-
-    Whoever was held once stays a liar: what it signed is on the ledger.
-    """
-    if plan.adversary is None:
-        return
-
-    def changed(hospital: NodeId, _: int, held: bool) -> None:
-        if held:
-            monitor.corrupted(hospital)
-
-    adversary = OwnAdversary(*plan.adversary, coalition.trust, scenario.seed, clock, changed)
-    for host, _ in hosts:
-        adversary.join(host)
-    clock.call(0, lambda _, __: adversary.start())
-
-
-def _halted(
-    hosts: Iterable[tuple[Host, Hospital]], clock: Clock, trace: Trace, segment: RunSegment
-) -> Barrier:
-    """Stop all hosts and forget what is under way: only the disks know where the run goes on."""
-    for host, _ in hosts:
-        host.halt()
-    clock.forget()
-    return Barrier(segment.until or 0, clock.now_us, trace.mark())
-
-
-def _known(
-    hosts: Iterable[tuple[Host, Hospital]], directory: RunStore
-) -> Iterator[tuple[Host, Hospital]]:
-    """Yield all but those that wanted to join and were not heard before the end."""
-    for host, member in hosts:
-        state = member.replica.state
-        if state.ended and member.node not in state.logs:
-            directory.forget(host.instance)
-        else:
-            yield host, member
-
-
-def _host(
-    config: InstanceConfig,
-    context: RunContext,
-    shared: Shared,
-    follower: Follower | None,
-    ledgers: ExitStack,
-) -> tuple[Host, Hospital]:
-    """Make one instance of the run, with files that ``ledgers`` closes."""
-    member = Hospital(config, shared)
-    ledgers.callback(member.stop)
-    own = None if config.interposer is None else config.interposer.trusts
-
-    def make_node() -> Node:
-        trust = trust_of(member, own, shared.coalition)
-        node = judging_node(shared.scenario.protocol, member.node, trust)
-        return (
-            node if follower is None else _Followed(node, config.instance, context.clock, follower)
-        )
-
-    host = Host(config, context, member, make_node)
-    return host, member
+    return plan
 
 
 @dataclass(frozen=True, slots=True)
@@ -284,20 +303,3 @@ def _loss_on_g(plan: TrainingPlan, blobs: Blobs, candidate: ModelCandidate) -> f
         return plan.global_loss(blobs.get(candidate.model.file))
     except BlobError:
         return None  # a gap in a table; what a hospital cannot read is its replica's to report
-
-
-def trust_of(member: Hospital, own: QuorumSet | None, coalition: Coalition) -> Trust:
-    """Whom the members trust that decide the next slot, as one instance takes it.
-
-    Args:
-        member: The instance.
-        own: What it trusts itself, if it lies about that.
-        coalition: Knows it of the founders.
-    """
-    members, node = member.replica.state.members, member.node
-    if own is None and node in members.nodes and members.since == 1:
-        return coalition.trust
-    # The node of who is no member is never asked; it has to exist.
-    others = next(iter(members.quorum_sets.values()))
-    trusted = own or members.quorum_sets.get(node, others)
-    return Trust({**members.quorum_sets, node: trusted})

@@ -82,7 +82,7 @@ class Broadcaster:
         if self.holder is None:
             self.say(statement, self._supporting.get(statement, ()), again=True)
 
-    def told(self, statement: Statement, receivers: Iterable[str] | None) -> None:
+    def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
         """Sign and send what an adversary wants said, to some peers or to all."""
         wanted = None if receivers is None else set(receivers)
         to = self.peers if wanted is None else tuple(x for x in self.peers if x in wanted)

@@ -124,9 +124,9 @@ class Host:
         self._driver.hold(by)
         return self._driver.slot + (not self._driver.open)
 
-    def told(self, statement: Statement, receivers: Iterable[str] | None) -> None:
+    def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
         """Sign and send what an adversary wants said."""
-        self._broadcaster.told(statement, receivers)
+        self._broadcaster.dictate(statement, receivers)
 
     def receive(self, sender: str, message: Message) -> None:
         """Take a message in once it is checked."""

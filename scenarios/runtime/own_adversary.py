@@ -52,7 +52,7 @@ class Puppet(Protocol):
     def hold(self, by: "OwnAdversary | None") -> int:
         """Be held by an adversary, or by nobody; the first slot in which that changes anything."""
 
-    def told(self, statement: Statement, receivers: Iterable[str] | None) -> None:
+    def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
         """Sign and send something to some instances, or to all."""
 
 
@@ -178,7 +178,7 @@ class OwnAdversary:
                     refuse(f"expected receivers of the run, found {to!r:.60}")
                 receivers = [each.instance for name in to for each in self._puppets[name]]
                 for puppet in self._puppets[hospital][:1]:
-                    puppet.told(statement, receivers if to else None)
+                    puppet.dictate(statement, receivers if to else None)
             case Wake(name=name, delay_us=delay_us) if type(delay_us) is int and delay_us > 0:
                 self._clock.call(delay_us, self._wake, name)
             case Release(hospital=hospital) | Send(hospital=hospital):

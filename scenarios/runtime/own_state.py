@@ -16,7 +16,7 @@ from .me import Me
 _SHARED: Final = frozenset({str, bytes, Message, Growing, Me})
 
 
-class States:
+class OwnStates:
     """Takes the states of objects of one kind."""
 
     def __init__(self) -> None:

@@ -27,7 +27,7 @@ from .own_adversary import adversary_in
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class RunPlan:
     """One run, whatever is agreed about in it."""
 
     configs: tuple[InstanceConfig, ...]
@@ -70,7 +70,7 @@ def plan_of(
     seed: int,
     *,
     uniform: bool = True,
-) -> Plan:
+) -> RunPlan:
     """Resolve a run.
 
     Args:
@@ -89,7 +89,7 @@ def plan_of(
     made, said = (None, ()) if found is None else found
     faults = [fault for fault in faults if fault not in said]
     correct = correct_instances(faults, instances)
-    return Plan(
+    return RunPlan(
         configs=configs_of(faults, instances, seed),
         links=links_of(network, hospitals, seed, faults, uniform=uniform),
         lying=lying_hospitals(faults),

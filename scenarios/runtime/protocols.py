@@ -19,7 +19,7 @@ from tclearn.consensus.protocols.scp import ScpNode, ScpTimeouts
 from ..scenario.own_code import own
 from .me import Me
 from .own_protocol import OwnAgreement, rule_of
-from .own_state import States
+from .own_state import OwnStates
 
 Turns = Literal["order", "lots"]
 """How hospitals take turns in going first: one after the other, or by lots."""
@@ -70,4 +70,6 @@ def protocol_kind(name: str) -> ProtocolKind:
     if name in BUILT_IN:
         return BUILT_IN[name]
     protocol = own(name, "Protocol")
-    return ProtocolKind(partial(OwnAgreement, protocol, States()), "order", (), rule_of(protocol))
+    return ProtocolKind(
+        partial(OwnAgreement, protocol, OwnStates()), "order", (), rule_of(protocol)
+    )

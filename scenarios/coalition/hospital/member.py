@@ -37,7 +37,7 @@ from ...scenario.faults import hospital_of
 from ..governance.notices import NoticePool
 from ..governance.reviewing import Reviewing
 from ..state.incarnation import Incarnation
-from ..state.replica import Replica
+from ..state.replica import LiveReplica
 from ..state.shared import Shared
 from ..state.slot import Slot
 from ..sums.epochs import EpochExchange, candidates_for_keys
@@ -102,7 +102,7 @@ class Hospital:
         self.signing = self._mine.signing
 
     @property
-    def replica(self) -> Replica:
+    def replica(self) -> LiveReplica:
         """Its ledger; after a crash, as it was then."""
         return self._mine.replica
 

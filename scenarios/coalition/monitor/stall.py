@@ -14,7 +14,7 @@ from collections.abc import Callable
 from math import ceil, log
 
 from ...runtime.clock import Clock
-from ...runtime.plan import Plan
+from ...runtime.plan import RunPlan
 
 REST_US = 1_000_000
 """After a new word nobody looks for a stall for so long: only to spare the search."""
@@ -25,7 +25,7 @@ UNHEARD = 1e-12
 class StallDetector:
     """Notices when nothing but repetitions is left of a run."""
 
-    def __init__(self, clock: Clock, plan: Plan, loss: Callable[[], float]) -> None:
+    def __init__(self, clock: Clock, plan: RunPlan, loss: Callable[[], float]) -> None:
         """Begin with nothing said.
 
         Args:

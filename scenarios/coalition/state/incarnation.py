@@ -35,7 +35,7 @@ from .cosigner import Cosigner
 from .evidence_pool import EvidencePool
 from .kept_proposal import read_proposal, write_proposal
 from .memory import Memory
-from .replica import Replica
+from .replica import LiveReplica
 from .shared import Shared
 
 
@@ -73,7 +73,7 @@ class Incarnation:
         """Open the ledger and the guards; `runtime.barrier` explains why they are not synced."""
         node, coalition, directory = self.node, self.shared.coalition, self.shared.directory
         store = directory.store(self.config.instance)
-        self.replica = Replica(
+        self.replica = LiveReplica(
             store, directory.models, coalition.genesis, coalition.first_model.file
         )
         files.callback(self.replica.close)

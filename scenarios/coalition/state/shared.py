@@ -12,7 +12,7 @@ from tclearn.ledger.format.candidate import UpdateEntry
 
 from ...runtime.barrier import Barrier
 from ...runtime.directory import RunStore
-from ...runtime.plan import Plan
+from ...runtime.plan import RunPlan
 from ...runtime.trace import Hear
 from ...scenario.scenario import Scenario
 from ..founding import Coalition
@@ -89,5 +89,5 @@ class Shared:
     """Told of lines of the trace."""
     segment: RunSegment
     """How far all go before they begin again."""
-    plan: Plan
+    plan: RunPlan
     """What is known of the run from outside: only whether they repeat themselves depends on it."""
