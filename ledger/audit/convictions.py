@@ -19,12 +19,12 @@ from .reading import ReplicaScan
 from .subject import AuditTarget
 
 _GENESES = (
-    "the replicas begin with {} different genesis blocks, and no count of them says which is the"
-    " coalition's: an anchor would"
+    "The replicas begin with {} different genesis blocks. Only an anchor (--anchor) shows which"
+    " one is the coalition's."
 )
 _WITHHELD = (
-    "signatures speak against a hospital whose own replica begins with another genesis, and it is"
-    " not convicted: an anchor would name it, or clear it"
+    "One chain has evidence against a hospital whose own replica is not on that chain. The"
+    " hospital is not convicted; an anchor would name it or clear it."
 )
 
 

@@ -22,48 +22,42 @@ from .replica import ReplicaAudit
 from .subject import AuditTarget
 
 _NOT_JUDGED = (
-    "the validations were not run again and the run was not replayed: that the scores are what"
-    " training gave is the word of those who signed"
+    "Training and validation were not repeated. The scores are as claimed by their signers;"
+    " --level L5 checks them."
 )
-_NOT_REPLAYED = (
-    "the run was not replayed: that the candidates are what training gave is the word of those who"
-    " signed"
-)
+_NOT_REPLAYED = "Training was not repeated. The models are as submitted; --level L5 checks them."
 _NO_ANCHOR = (
-    "no anchor kept outside the run was given: it would show a replacement of the whole ledger"
-    " under new keys, and a rewrite by a quorum of its keys"
+    "No external anchor was given (--anchor). A ledger replaced under new keys, or rewritten by a"
+    " quorum, would not be detected."
 )
 _SEED_KEYS = (
-    "the keys were derived from the scenario's seed: signatures are not evidence against the"
-    " operator of this run"
+    "All keys derive from the scenario's seed, so the operator of this run could have forged any"
+    " signature."
 )
-_ALONE = (
-    "one replica was asked for and no other was looked at: a fork, or a hospital that told others"
-    " something else, would not be seen"
-)
+_ALONE = "Only one replica was audited. A fork or an equivocation would not be detected."
 _NO_FILES = (
-    "the files of models, proofs and evidence are not beside this replica, and were not compared"
-    " with the chain: ask for level L2, or audit it where they are"
+    "The model, proof and evidence files are not next to this replica and were not checked. Audit"
+    " the whole run, or use --level L2."
 )
 _LOCKED = (
-    "the files of models, proofs and evidence are sealed, and were not compared with the chain: "
-    "members have the key"
+    "The model, proof and evidence files are encrypted and were not checked. Ask a member for"
+    " files.key."
 )
 _OWN_PROTOCOL = (
-    "the hospitals agreed by a protocol that is not built in: two messages of one phase and round"
-    " convict who signed them, and whatever else it forbids is not seen"
+    "The consensus protocol is not built in. Two messages in one phase and round convict their"
+    " signer; other violations of the protocol would not be detected."
 )
 _NOT_CHECKED = {
-    Level.L0: "only the framing was read: not what the records say",
-    Level.L1: "signatures and certificates were not checked: anybody could have written this",
-    Level.L2: "the model files were not compared with the chain",
+    Level.L0: "Only the framing was checked, not the content of the blocks.",
+    Level.L1: "Signatures and certificates were not checked. Anybody could have written this.",
+    Level.L2: "The model files were not compared with the chain.",
 }
 _KINDS: Mapping[str, Callable[[Coverage], int | None]] = {
-    "no head that its owner signed covers {}: a change or a cut there would not be seen": (
+    "No checkpoint covers {}. A change or truncation there would not be detected.": (
         lambda covered: covered.checkpoint
     ),
-    "the anchor does not cover {}": lambda covered: covered.anchor,
-    "no head that the policy asks for covers {}": lambda covered: covered.policy,
+    "The anchor does not cover {}.": lambda covered: covered.anchor,
+    "No checkpoint that satisfies the policy covers {}.": lambda covered: covered.policy,
 }
 
 
@@ -109,8 +103,8 @@ def gaps(
         yield _LOCKED if locked else _NO_FILES
     if missing:
         yield (
-            f"no replica of {', '.join(missing)} is here, and the chain names them: a fork that "
-            "they hold would not be seen"
+            f"There is no replica of {', '.join(missing)}. A fork in a missing replica would not be"
+            " detected."
         )
     for sentence, covered_of in _KINDS.items():
         starts: dict[int, list[str]] = {}
@@ -139,8 +133,8 @@ def _copies(reports: Sequence[ReplicaReport]) -> Iterator[str]:
         for each in same:
             if each.covered.checkpoint == 0 and signed:
                 yield (
-                    f"{each.node} holds the very bytes of {signed[0]}: a copy may stand in the "
-                    "place of a replica that is gone"
+                    f"{each.node} is byte-identical to {signed[0]} and has no checkpoint. It may be"
+                    " a copy that replaces a deleted replica."
                 )
 
 
@@ -166,15 +160,15 @@ def not_ruled_out(subject: AuditTarget, seen: ReplicaScan, options: AuditOptions
         if replica.torn is not None:
             kind = "a damaged" if replica.torn.damaged else "an unfinished"
             yield (
-                f"{replica.name} ends in {replica.torn.size_bytes} bytes of {kind} record, which no"
-                " signed head covers: a crash while writing, or a cut, looks like this"
+                f"{replica.name} ends in {replica.torn.size_bytes} bytes of {kind} record that no"
+                " checkpoint covers. The cause may be a crash or a truncation."
             )
         elif replica.state is not None and not replica.state.ended:
             stopped.setdefault(replica.state.height, []).append(replica.name)
         elif replica.tree.size == 0:
-            yield f"{replica.name} holds no block at all"
+            yield f"{replica.name} contains no block."
     for height, names in sorted(stopped.items()):
         yield (
-            f"no end record after height {height} in {', '.join(names)}:"
-            " an unfinished run and a cut tail look alike"
+            f"There is no end block after height {height} in {', '.join(names)}. The run is"
+            " unfinished, or the ledger was truncated."
         )

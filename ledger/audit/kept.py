@@ -66,7 +66,7 @@ class KeptEvidence:
             files = "1 file" if self.unread == 1 else f"{self.unread} files"
             yield (
                 f"{files} in {EVIDENCE_FOLDER}/ could not be read, or came after the first"
-                f" {EVIDENCE_FILES_MAX}: nobody looked at whom they convict"
+                f" {EVIDENCE_FILES_MAX}. Evidence in them was not checked."
             )
 
     @property
@@ -74,7 +74,7 @@ class KeptEvidence:
         """What was passed over, in sentences."""
         if self.empty:
             files = "1 file proves" if self.empty == 1 else f"{self.empty} files prove"
-            yield f"{files} nothing in {EVIDENCE_FOLDER}/, and convict nobody"
+            yield f"{files} nothing in {EVIDENCE_FOLDER}/."
 
     def _paths(self) -> list[Path]:
         try:

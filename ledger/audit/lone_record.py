@@ -68,7 +68,7 @@ def check_record(
 def _check_seal(block: Block, value: Digest, trusted: ChainState, owner: NodeId) -> None:
     slot, proposer = block.core.slot, block.core.proposer
     if owner not in trusted.logs:
-        raise Violation("UNKNOWN_REPLICA", "the log of somebody whom the chain knows", owner)
+        raise Violation("UNKNOWN_REPLICA", "the log of a member or applicant", owner)
     if proposer is not None and proposer not in trusted.trust_at(slot).nodes:
         raise Violation("BAD_PROPOSER", f"a member of slot {slot}", proposer)
     if isinstance(block.core.body, Genesis):

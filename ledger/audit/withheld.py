@@ -33,7 +33,7 @@ def withheld_heads(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
     for origin, sizes in sorted(later.items()):
         owner, size = heads[origin]
         yield (
-            f"by the guards of {', '.join(sorted(sizes, key=natural))}, a head of {owner} over"
-            f" {max(sizes.values())} records was cosigned, and its newest here covers {size}: later"
-            " ones may have been taken away"
+            f"The newest checkpoint of {owner} covers {size} records, but"
+            f" {', '.join(sorted(sizes, key=natural))} noted cosigning one of"
+            f" {max(sizes.values())}. Later checkpoints may have been removed."
         )

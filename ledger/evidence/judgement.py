@@ -69,8 +69,8 @@ __all__ = [
 ]
 
 _SEED_KEYS = (
-    ". The keys of this chain were derived from the scenario's seed: whoever has the scenario can "
-    "make these signatures, so they are not evidence against its operator"
+    ". All keys of this chain derive from the scenario's seed, so its operator could have forged"
+    " these signatures"
 )
 
 
@@ -188,16 +188,16 @@ def _check_equivocation(evidence: Equivocation, court: SealContext) -> Convictio
         raise Violation("SAME_STATEMENT", f"two {kinds[0]}s that differ", "the same one twice")
     why = contradiction(first.statement, second.statement)
     if why is None:
-        found = f"a {kinds[0]} and a {kinds[1]} that it may sign both"
-        raise Violation("NO_CONTRADICTION", f"two statements of {node} that exclude another", found)
+        found = f"a {kinds[0]} and a {kinds[1]} that are consistent"
+        raise Violation("NO_CONTRADICTION", f"two contradictory statements by {node}", found)
     for signed in (first, second):
         _check_signed(signed, court)
     return Conviction(
         Misconduct.EQUIVOCATION,
         slot,
         (node,),
-        f"{node} signed in slot {slot} what a correct node never signs both ({why}): "
-        f"{describe(first.statement)}; and {describe(second.statement)}{_reservation(court)}",
+        f"{node} signed two contradictory statements in slot {slot} ({why}):"
+        f" {describe(first.statement)}; and {describe(second.statement)}{_reservation(court)}",
     )
 
 
@@ -282,7 +282,7 @@ def _check_false_count(evidence: FalseRowCount, court: SealContext) -> Convictio
     if claimed <= committed:
         raise Violation("NO_CONTRADICTION", f"more than {committed} rows", str(claimed))
     _check_update_signed(evidence, court)
-    why = f"as if from {claimed} rows, and has committed to {committed}"
+    why = f"that claims {claimed} rows, but committed to {committed}"
     explanation = f"{author} signed an update in slot {slot} {why}{_reservation(court)}"
     return Conviction(Misconduct.ROWS, slot, (author,), explanation)
 
@@ -316,7 +316,7 @@ def _check_false_proof(evidence: FalseProof, court: SealContext) -> Conviction:
     except Violation as violation:
         if violation.code != "BAD_PROOF":
             raise
-        why = f"with a proof that proves nothing of it: {violation.found}"
+        why = f"with an invalid norm proof: {violation.found}"
         explanation = f"{author} signed an update in slot {slot} {why}{_reservation(court)}"
         return Conviction(Misconduct.NORM, slot, (author,), explanation)
     raise Violation("NO_CONTRADICTION", "a proof that does not verify", "one that does")

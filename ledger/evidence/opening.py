@@ -184,7 +184,9 @@ def _other_update(
     said = (payload, response, evidence.own_seed, evidence.proof, answer, function)
     if is_proven(shown_by(rule, *said)):
         raise Violation("NO_CONTRADICTION", "a hidden update that was not proven", "one that was")
-    return answer.node, f"{answer.node} hid another update than the one whose norm it proved"
+    return answer.node, (
+        f"{answer.node} masked a different update from the one whose norm it proved"
+    )
 
 
 def _false_claim(evidence: FalseClaim, rule: NormRule, members: Membership) -> tuple[NodeId, str]:
@@ -203,7 +205,7 @@ def _false_claim(evidence: FalseClaim, rule: NormRule, members: Membership) -> t
     )
     if said == values_bytes(pair_claim(function, evidence.seed, author, partner)):
         raise Violation("NO_CONTRADICTION", "a false claim about a mask", "a true one")
-    return answer.node, f"{answer.node} signed something false about the mask of {author}"
+    return answer.node, f"{answer.node} signed a false claim about the mask of {author}"
 
 
 def _false_sum(evidence: FalseSum, rule: NormRule, members: Membership) -> tuple[NodeId, str]:
@@ -227,7 +229,7 @@ def _false_sum(evidence: FalseSum, rule: NormRule, members: Membership) -> tuple
         raise Violation("BAD_PAYLOAD", f"the sum {candidate.masked.hex()}", "another")
     if word_bytes(added(found)) == evidence.masked:
         raise Violation("NO_CONTRADICTION", "a sum that is not that of the updates", "their sum")
-    return proposer, f"{proposer} signed a sum that is not that of the hidden updates"
+    return proposer, f"{proposer} signed a false sum of the masked updates"
 
 
 def _false_shares(evidence: FalseShares, members: Membership) -> tuple[NodeId, str]:
@@ -245,7 +247,7 @@ def _false_shares(evidence: FalseShares, members: Membership) -> tuple[NodeId, s
     try:
         dealt_seed(epoch, author, slot, pledge, evidence.number, shares)
     except MaskingError:
-        return author, f"{author} dealt shares of another seed than the one that it pledged"
+        return author, f"{author} dealt shares of a seed that it had not committed to"
     raise Violation("NO_CONTRADICTION", "shares of another seed than was pledged", "those of it")
 
 

@@ -115,7 +115,7 @@ def inputs_of(
     try:
         inputs = rebuild(run, group.genesis, data)
     except IncomparableError as error:
-        tally.leave(f"{names}: neither judged again nor replayed: {error}")
+        tally.leave(f"{names}: not revalidated or replayed: {error}")
         return None
     if isinstance(inputs, tuple):
         for violation in inputs:
@@ -129,6 +129,8 @@ def inputs_of(
                 file=SCENARIO_FILE if of_scenario else segment,
                 offset=None if of_scenario else 0,
             )
-        tally.leave(f"{names}: neither judged again nor replayed: the inputs are not those named")
+        tally.leave(
+            f"{names}: not revalidated or replayed: the inputs differ from those of the genesis"
+        )
         return None
     return inputs

@@ -79,5 +79,5 @@ def _parted(name: str, common: int, one: Step, other: Step) -> ReplicaDivergence
     if common < 0:
         said = f"the runs have different genesis blocks, two coalitions or two runs{field}"
         return ReplicaDivergence(name, common, 0, said, found)
-    said = f"the chains of {name} part at height {common + 1}{field}"
+    said = f"the chains of {name} diverge at height {common + 1}{field}"
     return ReplicaDivergence(name, common, common + 1, said, found)

@@ -163,7 +163,7 @@ class _Comparison:
     def _differ(self, name: str, ours: Step, theirs: Step) -> None:
         authors = trained_otherwise(ours.block.core.body, theirs.block.core.body)
         if authors:
-            expected = f"the update that its data give of {', '.join(authors)}"
+            expected = f"the update that training on the data of {', '.join(authors)} yields"
             self.find(name, expected, "another, signed by its author", theirs)
             return
         whole = Divergence("core hash", ours.core_hash.hex(), theirs.core_hash.hex())
@@ -183,5 +183,5 @@ class _Comparison:
         else:
             self._tally.leave(
                 f"{name}: the replay goes on from height {height}; the run says that it did not"
-                " finish, and a cut tail would look the same"
+                " finish, but a truncated ledger would look the same"
             )

@@ -33,10 +33,9 @@ GROUPS_MAX: Final = 100
 """Groups of findings that a report tells; ``--json`` has every finding."""
 
 MEANINGS: Mapping[Judgement, str] = {
-    Judgement.VALID: "Every check passed on all that was asked for.",
-    Judgement.INCOMPLETE: "Nothing is wrong with what is there, and not everything is there.",
-    Judgement.VALID_PREFIX: "Nothing is wrong with what is there, and a replica ends in the middle"
-    " of a record.",
+    Judgement.VALID: "Every requested check passed, and nothing is missing.",
+    Judgement.INCOMPLETE: "No rule is broken, but something is missing or was not checked.",
+    Judgement.VALID_PREFIX: "No rule is broken, but a replica ends in a torn write.",
     Judgement.INVALID: "At least one rule is broken.",
 }
 """What a verdict says."""
@@ -45,8 +44,8 @@ _LEVELS: Mapping[Level, str] = {
     Level.L1: "the chain",
     Level.L2: "signatures and certificates",
     Level.L3: "the files of models, proofs and evidence",
-    Level.L4: "every verdict, judged again",
-    Level.L5: "the whole run, run again",
+    Level.L4: "every validation, repeated",
+    Level.L5: "a replay of the whole run",
 }
 _VOUCHERS: Mapping[str, Callable[[Coverage], int | None]] = {
     "signed": lambda covered: covered.checkpoint,
@@ -141,7 +140,7 @@ def passed_over(report: AuditReport) -> Iterator[str]:
     names = report.passed_over
     if names:
         more = f" and {len(names) - _NAMES_MAX} more" if len(names) > _NAMES_MAX else ""
-        yield f"not read, for no ledger has such files: {', '.join(names[:_NAMES_MAX])}{more}"
+        yield f"ignored (not part of a ledger): {', '.join(names[:_NAMES_MAX])}{more}"
 
 
 def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
@@ -153,7 +152,7 @@ def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
         if each.proof in (EvidenceSource.RECORD, EvidenceSource.WORD):
             said = f"{each.node}: {each.code}, as the chain records at {where}"
         if each.proof is EvidenceSource.WORD:
-            said += "; the file of evidence is not there, or damaged"
+            said += "; the evidence file is missing or damaged"
         yield said, place.check(each)
 
 
@@ -200,15 +199,15 @@ class _Section:
 
 def _sections(report: AuditReport, place: Place) -> Iterator[_Section]:
     charged = tuple(convicted(report, place))
-    nobody = "No signature in what was looked at convicts anybody."
-    yield _Section("Who", () if charged else (nobody,), commands=charged)
+    nobody = "The audited files convict no hospital."
+    yield _Section("Convicted", () if charged else (nobody,), commands=charged)
     levels = ", ".join(words for level, words in _LEVELS.items() if level <= report.level)
     yield _Section(
         "What was checked", (f"{levels}.", *checked(report), *passed_over(report)), coverage(report)
     )
     findings = tuple(found(report, place))
     yield _Section("What was found", () if findings else ("Nothing.",), items=findings)
-    yield _Section("What stays open", items=report.not_ruled_out)
+    yield _Section("Not ruled out by this audit", items=report.not_ruled_out)
     again = command_line(["tclearn", "audit", str(place.path), "--level", report.level.name])
     yield _Section("To check this again", commands=(("The same audit:", again),))
 

@@ -74,7 +74,7 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
     report = audit_run(run, AuditOptions(anchor=earlier, anchor_source=str(path)))
     if report.judgement is Judgement.INVALID:
         other = "" if earlier is None else f"; if {path} is of another run, give another --out"
-        raise StoreError(f"{run} is not to be anchored: {report.findings[0]}{other}")
+        raise StoreError(f"{run} is invalid and cannot be anchored: {report.findings[0]}{other}")
     anchor = anchor_of(run)
     if earlier is None:
         write_new({path: format_anchor(anchor)})

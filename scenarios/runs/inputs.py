@@ -16,6 +16,7 @@ from tclearn.ledger import chain
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.genesis import Genesis, run_digest
 from tclearn.ledger.format.model import ModelFile
+from tclearn.ledger.format.versions import CURRENT
 
 from ..coalition.founding import Coalition, found
 from ..coalition.learning.judge import Judge
@@ -120,12 +121,14 @@ def _check_comparable(genesis: Genesis, here: Provenance) -> None:
         for name in sorted(theirs.keys() | ours.keys())
         if theirs.get(name) != ours.get(name)
     ]
+    if genesis.format is not CURRENT:
+        differing = [f"ledger format {genesis.format.number} there and {CURRENT.number} here"]
     if not differing and run_digest(genesis.scenario, here.sources) != genesis.run:
         differing = ["other sources of tclearn"]
     if differing:
         raise IncomparableError(
-            f"not comparable: ENVIRONMENT_DIFFERS ({', '.join(differing)}); scores and models may"
-            " differ without anybody's fault"
+            f"not comparable: ENVIRONMENT_DIFFERS ({', '.join(differing)}); scores and models can"
+            " be recomputed only with the versions that wrote the run"
         )
 
 

@@ -247,7 +247,9 @@ def test_a_branch_of_a_fork_is_missed_when_the_run_still_speaks_of_it(
         (kept.folder / SUMMARY_FILE).write_text(json.dumps(summary))
         report = audit_run(kept.folder)
         assert report.judgement.value == judgement
-        assert any("did not agree" in each for each in report.not_ruled_out) is (said == "violated")
+        assert any("reports a fork" in each for each in report.not_ruled_out) is (
+            said == "violated"
+        )
 
 
 # What was kept elsewhere

@@ -73,7 +73,7 @@ def test_a_copy_that_its_owner_never_signed_is_named(
 ) -> None:
     report = audit_run(staged(tmp_path, forge, blocks, replica_copied_without_its_head).run)
     assert report.judgement is Judgement.INCOMPLETE
-    assert any("h4 holds the very bytes of h1" in said for said in report.not_ruled_out)
+    assert any("h4 is byte-identical to h1" in said for said in report.not_ruled_out)
 
 
 def test_below_the_level_of_signatures_nobody_is_convicted(scene: Scene) -> None:
@@ -143,7 +143,7 @@ def test_a_report_says_who_and_how_anybody_can_check_it(
     for said in (printed, text):
         assert "h4: EQUIVOCATION, heights 1 to 2" in said
         assert said.count("EQUIVOCATION 2 times") == 1
-        assert "no anchor kept outside the run" in said
+        assert "No external anchor" in said
     command = next(line for line in printed.splitlines() if "tclearn evidence" in line)
     _, _, file, _, genesis = shlex.split(command)
     capsys.readouterr()
@@ -172,10 +172,10 @@ def test_a_replica_that_was_taken_elsewhere_is_audited_as_far_as_its_files_go(
     alone = Path(shutil.copytree(scene.run / "ledger" / "h1", tmp_path / "taken" / "h1"))
     report = audit_run(alone)
     assert report.judgement is Judgement.INCOMPLETE
-    assert any("files of models" in sentence for sentence in report.not_ruled_out)
+    assert any("evidence files" in sentence for sentence in report.not_ruled_out)
     report = audit_run(alone, AuditOptions(level=Level.L2))
     assert report.judgement is Judgement.VALID
-    assert any("no other was looked at" in sentence for sentence in report.not_ruled_out)
+    assert any("Only one replica" in sentence for sentence in report.not_ruled_out)
     with pytest.raises(StoreError, match="asks for the run"):
         show(audit_command(alone, level="L4"))
 

@@ -373,7 +373,7 @@ def test_an_anchor_is_read_from_its_file_and_a_log_that_grew_matches_it(
         report = audit_run(scene.run, AuditOptions(anchor=kept))
         assert report.findings == ()
         assert report.judgement is (VALID if size == len(blocks) else INCOMPLETE)
-        assert not any("no anchor" in sentence for sentence in report.not_ruled_out)
+        assert not any("No external anchor" in sentence for sentence in report.not_ruled_out)
 
 
 def test_an_anchored_replica_that_is_gone_is_missed(

@@ -64,7 +64,7 @@ def test_a_sound_run_is_valid_under_every_algorithm(tmp_path: Path, algorithm: A
     assert report.exit_status == 0
     assert report.counters.records == 5 * len(blocks)
     assert {each.height for each in report.replicas} == {len(blocks) - 1}
-    assert "derived from the scenario's seed" in report.not_ruled_out[0]
+    assert "derive from the scenario's seed" in report.not_ruled_out[0]
 
 
 def test_the_audit_writes_nothing_into_the_run(
@@ -245,7 +245,7 @@ def test_an_empty_replica_is_incomplete(tmp_path: Path, forge: Forge, blocks: li
     forge.write_replica(run, "h2", [])
     report = audit_run(run)
     assert report.judgement is Judgement.INCOMPLETE
-    assert "h2 holds no block at all" in report.not_ruled_out
+    assert "h2 contains no block." in report.not_ruled_out
 
 
 def test_what_is_no_run_is_said_to_be_none(tmp_path: Path) -> None:

@@ -281,9 +281,7 @@ def test_two_statements_that_contradict_each_other_convict_their_signer(
         assert conviction.misconduct is Misconduct.EQUIVOCATION
         assert (conviction.slot, conviction.culprits) == (3, (H2,))
         assert conviction.code == "EQUIVOCATION"
-        assert (
-            "h2 signed in slot 3 what a correct node never signs both (" in conviction.explanation
-        )
+        assert "h2 signed two contradictory statements in slot 3 (" in conviction.explanation
 
 
 @pytest.mark.parametrize("algorithm", Algorithm)
@@ -297,7 +295,7 @@ def test_evidence_convicts_under_every_algorithm(algorithm: Algorithm) -> None:
 
 def test_keys_that_anyone_can_derive_are_named_as_a_reservation() -> None:
     evidence = equivocation(H1, VOTE, Vote(3, B))
-    assert "derived from the scenario's seed" in check_evidence(evidence, genesis()).explanation
+    assert "derive from the scenario's seed" in check_evidence(evidence, genesis()).explanation
 
 
 def test_the_same_statement_twice_is_no_equivocation() -> None:
@@ -361,7 +359,7 @@ def test_two_statements_that_a_correct_node_may_sign_prove_nothing(
         violation = refused(equivocation(H2, *pair))
         assert violation.code == "NO_CONTRADICTION"
         assert violation.found == (
-            f"a {kind_of(pair[0])} and a {kind_of(pair[1])} that it may sign both"
+            f"a {kind_of(pair[0])} and a {kind_of(pair[1])} that are consistent"
         )
 
 
@@ -856,7 +854,7 @@ def test_the_command_prints_one_json_object(
     assert show(evidence_command(path, trusted), as_json=True) == 0
     said = json.loads(capsys.readouterr().out)
     explanation = said.pop("explanation")
-    assert explanation.startswith("h2 signed in slot 3 what a correct node never signs both")
+    assert explanation.startswith("h2 signed two contradictory statements in slot 3")
     assert "two statements in slot 3, each a vote" in explanation
     assert said == {
         "verdict": "proven",

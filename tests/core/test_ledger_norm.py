@@ -370,7 +370,7 @@ def test_whoever_signs_a_proof_of_nothing_is_convicted_and_nobody_else(
     found = check_evidence(decode_evidence(encode_evidence(evidence)), genesis)
     assert (found.misconduct, found.slot, found.culprits) == (Misconduct.NORM, 7, (H2,))
     assert found.code == "NORM"
-    assert found.explanation.startswith("h2 signed an update in slot 7 with a proof that proves")
+    assert found.explanation.startswith("h2 signed an update in slot 7 with an invalid norm")
 
 
 def test_whoever_proves_the_norm_of_another_update_than_it_signs_is_convicted(
@@ -380,7 +380,7 @@ def test_whoever_proves_the_norm_of_another_update_than_it_signs_is_convicted(
     evidence = sound_proof(forge, H2, update=NOTHING)
     found = check_evidence(decode_evidence(encode_evidence(evidence)), genesis)
     assert (found.misconduct, found.slot, found.culprits) == (Misconduct.NORM, 1, (H2,))
-    assert "with a proof that proves nothing of it: one to" in found.explanation
+    assert "with an invalid norm proof: one to" in found.explanation
 
 
 def other(evidence: FalseProof, **changes: object) -> FalseProof:

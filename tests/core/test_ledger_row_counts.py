@@ -18,7 +18,7 @@ def test_a_signature_under_more_rows_than_were_committed_to_convicts_its_author(
     read = decode_evidence(encode_evidence(evidence))
     found = check_evidence(read, genesis)
     assert (found.misconduct, found.culprits) == (Misconduct.ROWS, (evidence.entry.author,))
-    assert "as if from 101 rows, and has committed to 100" in found.explanation
+    assert "claims 101 rows, but committed to 100" in found.explanation
     changed = {
         "NO_CONTRADICTION": replace(evidence.entry, sample_count=ROW_COUNT),
         "BAD_SIGNATURE": replace(evidence.entry, sample_count=ROW_COUNT + 2),

@@ -122,7 +122,7 @@ def test_a_wrong_option_of_the_audit_is_one_sentence(
 
 
 def test_levels_say_what_they_leave_out(run: Path, tmp_path: Path) -> None:
-    for level, said in (("L0", "only the framing"), ("L1", "signatures"), ("L2", "model files")):
+    for level, said in (("L0", "Only the framing"), ("L1", "Signatures"), ("L2", "model files")):
         report = one_object(tclearn("audit", run, "--level", level, "--json", cwd=tmp_path).stdout)
         assert report["level"] == int(level[1])
         assert any(said in sentence for sentence in report["not_ruled_out"])
@@ -133,7 +133,7 @@ def test_the_highest_level_judges_again_and_replays(run: Path, tmp_path: Path) -
     report = one_object(done.stdout)
     assert (done.returncode, report["verdict"]) == (0, "VALID")
     assert report["replayed"]["blocks"] > 0
-    assert not any("replayed" in sentence for sentence in report["not_ruled_out"])
+    assert not any("not repeated" in sentence for sentence in report["not_ruled_out"])
 
 
 def test_an_audit_is_resumed_where_another_one_ended(run: Path, copy: Path, tmp_path: Path) -> None:
@@ -277,8 +277,9 @@ def test_the_newest_head_is_not_replaced_by_an_older_one_without_a_word(
     done = tclearn("audit", copy, "--json", cwd=tmp_path)
     report = one_object(done.stdout)
     assert (done.returncode, report["findings"]) == (3, [])
-    (doubt,) = (each for each in report["not_ruled_out"] if "by the guards of" in each)
-    assert "a head of hospital-3 over 5 records was cosigned" in doubt
+    (doubt,) = (each for each in report["not_ruled_out"] if "noted cosigning" in each)
+    assert doubt.startswith("The newest checkpoint of hospital-3")
+    assert "noted cosigning one of 5" in doubt
 
 
 def test_a_record_is_proven_against_a_checkpoint_alone(

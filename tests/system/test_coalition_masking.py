@@ -251,7 +251,7 @@ def test_an_auditor_without_the_key_of_sealed_files_checks_the_chain_alone(tmp_p
     (found.folder / KEY_FILE).unlink()
     report = audit_run(found.folder)
     assert (report.judgement, report.findings) == (Judgement.INCOMPLETE, ())
-    assert any("are sealed" in each for each in report.not_ruled_out)
+    assert any("are encrypted" in each for each in report.not_ruled_out)
 
 
 def test_each_malformed_part_of_a_hidden_round_is_refused_and_changes_nothing(

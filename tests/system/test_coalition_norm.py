@@ -167,4 +167,4 @@ def test_a_proven_poison_under_another_digest_convicts_its_author(
     for path in (tmp_path / "run" / "evidence").iterdir():
         conviction = check_evidence(decode_evidence(path.read_bytes()), own_genesis(tmp_path))
         assert conviction.culprits == ("hospital-2",)
-        assert "with a proof that proves nothing of it: one to" in conviction.explanation
+        assert "with an invalid norm proof: one to" in conviction.explanation

@@ -532,7 +532,7 @@ def test_a_run_without_its_scenario_cannot_be_checked(run: Path) -> None:
     report = audit_by_replay(run, "L5")
     assert report.findings == ()
     assert report.unchecked == (
-        "the run: neither judged again nor replayed: the run has no scenario.yaml",
+        "the run: not revalidated or replayed: the run has no scenario.yaml",
     )
 
 
@@ -597,7 +597,7 @@ def test_a_genesis_that_names_other_inputs_is_found_in_the_replica_that_holds_it
     assert found_in(report)[0] == (code, H2, 0)
     assert report.findings[0].expected.startswith(expected)
     assert report.unchecked == (
-        f"{H2}: neither judged again nor replayed: the inputs are not those named",
+        f"{H2}: not revalidated or replayed: the inputs differ from those of the genesis",
     )
     assert report.counters.verdicts > 0  # of the other replicas
 

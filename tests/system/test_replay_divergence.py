@@ -106,7 +106,9 @@ def test_the_command_says_where_replicas_part_and_in_which_field(
     ledger = scene.run / "ledger"
     assert show(diff_command(ledger / "h1", ledger / "h2")) == 1
     said = capsys.readouterr().out
-    assert said.startswith("the chains of h1 and h2 part at height 2: type accepted and rejected")
+    assert said.startswith(
+        "the chains of h1 and h2 diverge at height 2: type accepted and rejected"
+    )
     whole(tmp_path / "other", FORGE, blocks[:3])
     assert show(diff_command(ledger / "h2", tmp_path / "other")) == 0
     assert "are the same up to height 2" in capsys.readouterr().out
