@@ -65,10 +65,6 @@ EQUIVALENT: Mapping[str, str] = {
     " StoreError(f'{directory} changed while it was audited')": (
         "needs a run that changes between two reads of one audit"
     ),
-    "ledger/audit/cosigned:read_notes: raise"
-    " StoreError(f'cannot read {folder}: {error.strerror}') from None": (
-        "needs a disk that fails while a folder is listed: what may not be read is passed over"
-    ),
     "ledger/format/norm:check_update_proof: raise"
     " Violation('BAD_PROOF_FILE', expected, f'{len(content)} bytes')": (
         "what has such a size is no proof either, and a file of evidence cannot hold it; the code"
@@ -83,7 +79,8 @@ EQUIVALENT: Mapping[str, str] = {
         "who stands in no quorum set counts in none"
     ),
     "ledger/audit/equivocation:_contradicting: {(each.node, each.statement): each for each"
-    " in said if each.node in suspects and self._is_signed(each, known)} without each.node"
+    " in said if each.node in suspects and"
+    " self._verify(signature_check('BAD_SIGNATURE', each, known)) is None} without each.node"
     " in suspects": ("spares checking the signatures of those who contradict nothing"),
     "ledger/audit/coverage:gaps: yield (_LOCKED if locked else _NO_FILES)": (
         "the cases are whole runs whose files anybody can read: tests.core.test_attack_equivocation"

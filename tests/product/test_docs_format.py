@@ -25,13 +25,14 @@ import pytest
 
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.audit.finding import AuditReport
-from tclearn.ledger.format.versions import v5
+from tclearn.ledger.format.versions import CURRENT, FORMATS, v5
 from tclearn.ledger.storage.blobs import BlobStore
 from tests.core.forge import Forge, model_bytes, small_rule
 from tests.places import ROOT
 from tests.vectors import make
 
 PAGE = (ROOT / "docs" / "ledger-format.md").read_text("utf-8")
+AUDITING = (ROOT / "docs" / "auditing.md").read_text("utf-8")
 VECTORS: dict[str, Any] = json.loads(make.FORMAT.read_text("utf-8"))
 ZEROS = bytes(32)
 CODE = r"(?:[A-Z]{4,}(?:_[A-Z]+)*|[A-Z]+(?:_[A-Z]+)+)"
@@ -796,9 +797,10 @@ def test_the_page_lists_every_code_of_the_ledger_and_no_other() -> None:
     for folder in ("ledger", "scenarios/replay", "scenarios/runs"):
         for text in texts(ROOT / folder):
             used.update(re.findall(rf"^{CODE}$", text))
-    listed = set(re.findall(rf"`({CODE})`", section("Audit findings")))
+    listed = set(re.findall(rf"`({CODE})`", AUDITING.split("## Finding codes")[1]))
     used -= {"RUNS_FOLDER"}  # a name of Python in an __all__
-    assert used - listed == set(), "codes that docs/ledger-format.md does not explain"
+    used -= {each.value for each in Judgement}
+    assert used - listed == set(), "codes that docs/auditing.md does not explain"
     assert listed - used == set(), "codes that the ledger does not have"
 
 
@@ -812,6 +814,12 @@ def test_the_page_lists_every_label_under_which_something_is_hashed_or_signed() 
     assert used - set(re.findall(r"tclearn/[\w-]+/v\d+", pages)) == set()
 
 
+def test_the_page_names_the_formats_that_are_read_and_written() -> None:
+    assert f"describes format **{CURRENT.number}**" in PAGE
+    assert line_with("| `version` |").startswith(f"| `version` | integer | {CURRENT.number};")
+    assert {*map(int, re.findall(r"^\| (\d+) \|", section("Versions"), re.M))} == {*FORMATS}
+
+
 def test_the_limits_are_as_stated() -> None:
     rows = re.findall(r"^\| `([\w.]+)\.([A-Z_]+)` \| (\d+) \|", PAGE, re.MULTILINE)
     assert len(rows) > 15
@@ -820,7 +828,7 @@ def test_the_limits_are_as_stated() -> None:
 
 
 def test_the_judgements_and_statuses_are_as_stated() -> None:
-    rows = dict(re.findall(r"^\| `([A-Z_]+)` \| (\d) \|", PAGE, re.MULTILINE))
+    rows = dict(re.findall(r"^\| `([A-Z_]+)` \| (\d) \|", AUDITING, re.MULTILINE))
     status = vars(AuditReport)["exit_status"].fget
     stated = {each.value: str(status(SimpleNamespace(judgement=each))) for each in Judgement}
     assert rows == stated

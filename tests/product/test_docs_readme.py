@@ -38,6 +38,7 @@ COLUMN_COUNT = 100
 """Width of the terminal that the README shows."""
 
 FORMS = (
+    (r"sha256/[0-9a-f]{2}/", "sha256/"),
     (r"\b[0-9a-f]{64}\b", "<digest>"),
     (r"\b[0-9a-f]{16}\b", "<short digest>"),
     (r"\d+\.\d %", "<percent>"),
