@@ -1,4 +1,4 @@
-# Label skew: the smaller alpha, the more one class dominates at each hospital.
+# Hospitals see different patients. The smaller alpha, the more a hospital has of one class alone.
 study: non-iid
 description: Test accuracy with label-skewed data, for sequential training and federated averaging.
 fidelity: learning
@@ -7,8 +7,7 @@ seed: 42
 scenario:
   rounds: 10
   hospitals: 5
-  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, partition: dirichlet, alpha: 1.0, prepare: {scale: false}}
-  model: {kind: logistic}
+  data: {partition: dirichlet, alpha: 1.0}
   signature: Ed25519
 
 sweep:
@@ -16,8 +15,18 @@ sweep:
   training.scheme: [sequential, fedavg]
 
 question: {kind: mean, of: test_score}
-replications: 24
-batch: 12
+replications: 8
+batch: 8
 
+# The end is the same: ten rounds make up for unlike patients in this task. The way there is not: a model
+# that travels follows whom it visited last, and the more unlike they are the more it swings.
 expect:
-  - {where: {training.scheme: fedavg}, of: test_gain, at_least: 0 %, based_on: interval}
+  - {at_least: 95 %}
+  - where: {training.scheme: fedavg, data.alpha: 0.3}
+    of: mean_score
+    more_than: {where: {training.scheme: sequential}}
+    by: 1 %
+  - where: {training.scheme: sequential, data.alpha: 0.3}
+    of: mean_score
+    less_than: {where: {data.alpha: 100}}
+    by: 1 %

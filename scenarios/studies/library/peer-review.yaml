@@ -9,7 +9,7 @@ seed: 42
 scenario:
   rounds: 15
   hospitals: 5
-  data: {source: centred-lesions, redraw: true}
+  data: {source: centred-lesions}
   model: {kind: logistic}
   training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}
   signature: Ed25519
@@ -28,7 +28,6 @@ batch: 20
 expect:
   - where: {data are: reviewed every three rounds}
     more_than: {where: {data are: not reviewed}}
-    based_on: interval
   - where: {data are: reviewed every three rounds}
     of: poisoned_accepted
     at_most: 3

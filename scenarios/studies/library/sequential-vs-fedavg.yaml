@@ -1,4 +1,5 @@
-# Hospitals train one model in turn, or train in parallel and average their updates.
+# The model travels from hospital to hospital, or all train and average. Beside both, on the same unseen patients T:
+# training at each hospital alone and on all data together, as long as a hospital trains in the coalition.
 study: sequential-vs-fedavg
 description: Test accuracy by number of rounds, for sequential training and federated averaging.
 fidelity: learning
@@ -6,8 +7,6 @@ seed: 42
 
 scenario:
   hospitals: 5
-  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
-  model: {kind: logistic}
   training: {epochs: 1, learning_rate: 0.03}
   signature: Ed25519
 
@@ -16,8 +15,13 @@ sweep:
   rounds: [1, 2, 5, 10, 20]
 
 question: {kind: mean, of: test_score}
-replications: 24
+replications: 12
 batch: 12
 
+# On hospitals that are alike, travelling and averaging end alike, for five times the training in each round.
 expect:
-  - {where: {rounds: 20}, more_than: {where: {rounds: 1}}, by: 10 %, based_on: interval}
+  - {where: {rounds: 20}, at_least: 91 %, at_most: 98 %}
+  - where: {rounds: 20}
+    more_than: {where: {rounds: 1}}
+    by: 10 %
+    based_on: interval

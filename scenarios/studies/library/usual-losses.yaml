@@ -1,5 +1,6 @@
-# `conformal` rejects a loss larger than those of the last 20 candidates: one false positive in 21, on any task.
-# `length` rejects unusually long steps. The attack starts late, when updates are small.
+# A fixed threshold is too wide for one task and too narrow for the next. `conformal` refuses a loss that is larger than
+# those of the last 20 candidates: one false alarm in 21, whatever the task. `length` refuses models that go farther
+# than is usual. The attacker comes late, when updates are small and weak attacks pass.
 study: usual-losses
 description: "Fixed thresholds against thresholds learned from history: false positives and detection of weak attacks."
 fidelity: learning
@@ -8,7 +9,6 @@ seed: 42
 scenario:
   rounds: 60
   hospitals: 5
-  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
   model: {kind: logistic}
   protocol: {quarantine_after: 0}                              # each alarm counts by itself
   validation: {epsilon_global: 20 %, epsilon_local: 60 %}
@@ -35,8 +35,8 @@ faulty:
   placement: last
 
 question: {kind: mean, of: test_score}
-replications: 12
-batch: 12
+replications: 20
+batch: 20
 
 expect:
   - {where: {rule: ["conformal, accuracy", "conformal, likelihood"]}, of: false_alarm_rate, at_most: 8 %}
