@@ -12,6 +12,7 @@ Where the sum does not open, every author signs an answer: what a functional mak
 """
 
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Annotated, Final
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, sha256
@@ -100,6 +101,7 @@ def encode_pledge(pledge: Pledge) -> bytes:
     return encode(_PLEDGE.write(pledge))
 
 
+@lru_cache(maxsize=32)  # every hospital of a run reads every pledge of a round
 def decode_pledge(content: bytes) -> Pledge:
     """Read the content of the file of a pledge.
 

@@ -9,6 +9,7 @@ Source: C2SP signed-note and tlog-cosignature.
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Final
 
 from tclearn.crypto.digest import sha256
@@ -46,6 +47,7 @@ class VerifierKey:
         return key_id(self.name, self.public_key)
 
 
+@lru_cache(maxsize=1024)
 def key_id(name: str, public_key: PublicKey) -> bytes:
     """The 4 bytes that name a key in a signature line.
 

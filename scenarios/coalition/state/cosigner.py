@@ -6,6 +6,7 @@ last, and remembers that on the disk before the cosignature leaves. Source: C2SP
 """
 
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -29,6 +30,9 @@ from ..wire.messages import CosignatureMessage, HeadMessage
 
 _SECOND_US = 1_000_000
 _NO_ROOT = Digest(bytes(32))
+
+_verify_owner = lru_cache(maxsize=256)(verify_cosignature)
+"""Every witness verifies the same signature of an owner; the program does it once."""
 
 
 class Cosigner:
@@ -80,11 +84,7 @@ class Cosigner:
     # As the owner of a log
 
     def sign_head(self, leaves: Sequence[Digest], time_us: int) -> None:
-        """Sign the head of this hospital's own log and keep it beside the ledger.
-
-        Args:
-            leaves: The leaf hashes of all records.
-            time_us: The simulated time.
+        """Sign the checkpoint of these leaf hashes, and store it next to the ledger.
 
         Raises:
             StoreError: When it cannot be written.
@@ -161,7 +161,7 @@ class Cosigner:
         origin = log_origin(self._chain_id, owner)
         if owner not in self._witnesses or head.origin != origin:
             raise CheckpointError(f"the log of a node of this chain, {owner}", head.origin)
-        verify_cosignature(self._witnesses[owner], origin, head, message.cosignature)
+        _verify_owner(self._witnesses[owner], origin, head, message.cosignature)
         last_size, last_root = self._seen.latest(head.origin) or (0, _NO_ROOT)
         if last_size != message.old_size:
             return CosignatureMessage(self._node, head.origin, last_size, None)
