@@ -1,4 +1,4 @@
-"""Barriers: places from which a run that was killed goes on, to the very end it would have had.
+"""Barriers: the points from which a killed run resumes with the same result.
 
 Every so many blocks all hospitals stop once they hold the same chain, forget what is not on their
 disks, and begin again over a network whose chance begins anew. So what happens after a barrier

@@ -1,4 +1,4 @@
-"""What came out of a run that stopped, from its hospitals and from what was seen of them."""
+"""Assembles the outcome of a run from its hospitals and its monitor."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence, Set
@@ -10,7 +10,7 @@ from ..runtime.findings import Ending, Finding, Invariant, Status
 from ..runtime.host import Host
 from ..runtime.network import Traffic
 from ..runtime.payload import Work
-from ..runtime.trace import Trace
+from ..runtime.trace import TraceWriter
 from ..scenario.scenario import Scenario
 from ..scenario.units import format_duration
 from .founding import Coalition
@@ -38,22 +38,11 @@ def conclude(
     monitor: RunMonitor,
     hosts: Sequence[tuple[Host, Hospital]],
     meter: TrafficMeter,
-    trace: Trace,
+    trace: TraceWriter,
     awaited: Set[str],
     end: End,
 ) -> Outcome:
-    """Put together what a run says of itself.
-
-    Args:
-        scenario: What was run.
-        coalition: Who ran it.
-        monitor: What was seen of them.
-        hosts: All that the ledger knows.
-        meter: What they sent.
-        trace: What happened.
-        awaited: Instances that a run ends with.
-        end: How it stopped.
-    """
+    """Assemble the outcome of a run; `awaited` are the instances whose end ends it."""
     recorder = monitor.recorder
     rounds = tuple(row for _, row in sorted(recorder.rounds.items()))
     reason = _reason(end.ending, scenario, rounds)

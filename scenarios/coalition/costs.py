@@ -1,4 +1,4 @@
-"""What computing takes in simulated time: measured medians from a file, never this run's clock.
+"""The simulated time of computations: medians from a profile, never the wall clock.
 
 Two machines therefore give the same trace. ``benchmarks/cost_profile.py`` measures and writes a
 profile.

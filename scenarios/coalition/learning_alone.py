@@ -1,4 +1,4 @@
-"""A run of which only the learning happens: no messages, signatures, ledgers or time.
+"""Runs only the learning of a scenario, without messages, signatures, files or time.
 
 Hospitals train, admit, combine, judge and vote as in a whole run, by the same functions, and the
 chain's own rules say who leads, who is quarantined and when it ends. So models, verdicts and
@@ -220,12 +220,7 @@ class _Run:
 
 
 def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
-    """Let a coalition learn, and nothing else happen.
-
-    Args:
-        scenario: What to run, of which `why_not` says nothing.
-        coalition: Founded on it.
-    """
+    """Run only the learning of a scenario for which `why_not` returns None."""
     run = _Run(scenario, coalition)
     run.play()
     rounds = tuple(row for _, row in sorted(run.recorder.rounds.items()))

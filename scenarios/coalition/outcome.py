@@ -1,4 +1,4 @@
-"""What came out of a run: the rounds as they were recorded, and the verdicts on the invariants."""
+"""The result of a run: its rows, and the status of each invariant."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -26,7 +26,7 @@ from ..runtime.network import open_network
 from ..runtime.nodes import judging_node
 from ..runtime.own_adversary import OwnAdversary
 from ..runtime.plan import RunPlan, plan_of
-from ..runtime.trace import Trace, Word
+from ..runtime.trace import TraceWriter, Word
 from ..scenario.scenario import Scenario
 from .barriers import is_over, judge_again, links_after
 from .conclusion import End, conclude
@@ -87,7 +87,7 @@ def simulate(
     )
     hear = None if follower is None else follower.traced
     kept_bytes = None if barrier is None else barrier.trace_bytes
-    with Trace(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
+    with TraceWriter(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
         run.open_hosts(trace, ledgers)
         run.start(resumed=barrier is not None)
         end = run.play(trace, stopped)
@@ -142,7 +142,7 @@ class _Simulation:
         if self._monitor.secrecy is not None:
             self._monitor.secrecy.heard(message, self._clock.now_us)
 
-    def open_hosts(self, trace: Trace, ledgers: ExitStack) -> None:
+    def open_hosts(self, trace: TraceWriter, ledgers: ExitStack) -> None:
         """Make every instance, with files that `ledgers` closes."""
         scenario, coalition, clock = self._scenario, self._coalition, self._clock
         context = RunContext(
@@ -202,7 +202,7 @@ class _Simulation:
         if held:
             self._monitor.corrupted(hospital)
 
-    def play(self, trace: Trace, stopped: Stopped) -> End:
+    def play(self, trace: TraceWriter, stopped: Stopped) -> End:
         """Run from barrier to barrier until the run ends."""
         end = _run(self._clock, self._monitor, self._scenario, stopped)
         while end.ending is Ending.FINISHED and is_over(self._segment, self._hosts, self._awaited):
@@ -213,7 +213,7 @@ class _Simulation:
             return End(Ending.FINISHED)  # every retransmission has arrived
         return end
 
-    def _pass_barrier(self, trace: Trace) -> None:
+    def _pass_barrier(self, trace: TraceWriter) -> None:
         """Stop all hosts, drop all pending events, and restart from the disks."""
         for host, _ in self._hosts:
             host.halt()
@@ -226,7 +226,7 @@ class _Simulation:
         for host, _ in self._hosts:
             host.begin_again()
 
-    def outcome(self, trace: Trace, end: End) -> Outcome:
+    def outcome(self, trace: TraceWriter, end: End) -> Outcome:
         """The result, without hospitals whose request to join was still open at the end."""
         known = []
         for host, hospital in self._hosts:

@@ -1,4 +1,4 @@
-"""Sends the statements of one host: as its node says them, or as a liar would have them."""
+"""Sends the statements of one host, rewritten if it is Byzantine."""
 
 from collections.abc import Iterable, Sequence
 from itertools import groupby

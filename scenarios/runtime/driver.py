@@ -1,4 +1,4 @@
-"""One node in the slot that is open: gives it inputs, and does in order what it wants."""
+"""Gives inputs to one consensus node, and carries out its outputs in order."""
 
 from collections.abc import Callable, Sequence
 
@@ -67,18 +67,7 @@ class NodeDriver:
         broadcaster: Broadcaster,
         resume: Callable[[Effects], None],
     ) -> None:
-        """Make a node that knows nothing.
-
-        Args:
-            config: Who it is.
-            context: What all hosts share.
-            payload: What is agreed about.
-            make_node: Makes a node.
-            timers: Wake it.
-            processor: Its computing time.
-            broadcaster: Sends what it says.
-            resume: Does what follows from a validation, and goes on.
-        """
+        """Make a new node; `resume` carries out the effects of a validation."""
         self._leader = NodeId(config.instance)
         self.slot = 0
         """The slot that is open, or was."""

@@ -1,6 +1,6 @@
 """What is found out about a run: an invariant was held, was violated, or is undecided.
 
-Shared by the full engine (`simulation`) and by the consensus-only one (`trials`); it knows neither.
+Shared by `scenarios.coalition` and `scenarios.agreement`.
 """
 
 from dataclasses import dataclass

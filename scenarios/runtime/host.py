@@ -47,14 +47,7 @@ class Host:
         payload: Payload,
         make_node: Callable[[], Node],
     ) -> None:
-        """Connect to the network; `join` has it start.
-
-        Args:
-            config: Who it is.
-            context: What all hosts share.
-            payload: What is agreed about.
-            make_node: Makes a node that knows nothing.
-        """
+        """Connect to the network; `join` starts the host."""
         self.instance = config.instance
         """Its name in the run."""
         self.node = NodeId(hospital_of(config.instance))

@@ -1,4 +1,4 @@
-"""The instances of a run: one for each hospital and each twin, with what goes wrong there."""
+"""The configuration of each instance of a run: a hospital or a twin, with its faults."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -48,13 +48,7 @@ class InstanceConfig:
 def configs_of(
     faults: Sequence[Fault], instances: Iterable[str], seed: int
 ) -> tuple[InstanceConfig, ...]:
-    """Configure every instance of a run; a twin shares its hospital's fate.
-
-    Args:
-        faults: What goes wrong; splits expanded.
-        instances: The hospitals and their twins.
-        seed: Of the run.
-    """
+    """Configure every instance from expanded faults; a twin crashes with its hospital."""
     ordered = sorted(instances, key=natural)
     of = {instance: hospital_of(instance) for instance in ordered}
     interposers: dict[str, Interposer] = {}

@@ -1,4 +1,4 @@
-"""What a host and its payload say to each other.
+"""The interface between a host and its payload.
 
 A host runs one consensus node in simulated time. A *payload* is what is agreed about: models and a
 ledger (`scenarios.coalition`), or digests alone (`scenarios.agreement`). The host asks it; it

@@ -1,4 +1,4 @@
-"""What a run plays, resolved once: who takes part, how each misbehaves, over which links.
+"""The resolved plan of a run: its instances, their faults, and the links.
 
 Runs and trials take a plan. Nothing after it reads a file, or asks the faults of a scenario who of
 the hospitals is honest, what the network does, or when it is over.

@@ -59,10 +59,7 @@ BUILT_IN: Final[Mapping[str, ProtocolKind]] = {
 
 
 def protocol_kind(name: str) -> ProtocolKind:
-    """What there is to know of a protocol.
-
-    Args:
-        name: Of one that is built in, or a user's file.
+    """The description of a built-in protocol, or of the one in a user's file.
 
     Raises:
         OwnCodeError: The file may not run, cannot be run, or has no protocol.

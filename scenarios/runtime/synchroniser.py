@@ -18,7 +18,10 @@ WAITING_MAX: Final = 10_000
 
 
 class Inbox:
-    """What a host has received too early."""
+    """Messages of later slots, kept unverified until the members of their slot are known.
+
+    Each sender has its own limit, so that none can crowd out another.
+    """
 
     __slots__ = ("_counts", "_waiting", "latest")
 

@@ -24,7 +24,7 @@ Hear = Callable[[int, str, str, Mapping[str, Word]], None]
 """Told of a line: time, event, instance, and the rest."""
 
 
-class Trace:
+class TraceWriter:
     """Writes trace lines to a file; use as a context manager."""
 
     def __init__(
@@ -108,7 +108,7 @@ class Trace:
         except OSError as error:
             raise StoreError(f"cannot write the trace {self._path}: {error.strerror}") from None
 
-    def __enter__(self) -> "Trace":
+    def __enter__(self) -> "TraceWriter":
         return self
 
     def __exit__(

@@ -26,7 +26,7 @@ from tclearn.scenarios.runs.running import ended
 from tclearn.scenarios.runs.summary import Summary
 from tclearn.scenarios.runtime.directory import RunDirectory, replica_name
 from tclearn.scenarios.runtime.host import Host
-from tclearn.scenarios.runtime.trace import Trace
+from tclearn.scenarios.runtime.trace import TraceWriter
 from tclearn.scenarios.scenario.load import parse, resolved_yaml
 from tclearn.scenarios.scenario.provenance import Provenance
 from tclearn.scenarios.views.run import exit_status
@@ -189,13 +189,13 @@ def crash_after(
     hosts: dict[str, Host] = {}
     crashed: list[int] = []
     seen = 0
-    join, add = Host.join, Trace.add
+    join, add = Host.join, TraceWriter.add
 
     def joined(each: Host) -> None:
         hosts[each.instance] = each
         join(each)
 
-    def added(trace: Trace, time_us: int, what: str, instance: str, words: Any) -> None:
+    def added(trace: TraceWriter, time_us: int, what: str, instance: str, words: Any) -> None:
         nonlocal seen
         add(trace, time_us, what, instance, words)
         if (instance, what) != (hospital, event):
@@ -208,7 +208,7 @@ def crash_after(
             target._context.clock.call(1 + back_us, lambda *_: target.recover())
 
     patch.setattr(Host, "join", joined)
-    patch.setattr(Trace, "add", added)
+    patch.setattr(TraceWriter, "add", added)
     return crashed
 
 

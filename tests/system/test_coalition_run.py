@@ -23,7 +23,7 @@ from tclearn.scenarios.coalition.outcome import Outcome
 from tclearn.scenarios.coalition.wire.messages import Draft, StatementMessage, UpdateMessage
 from tclearn.scenarios.runtime.directory import MemoryRun, RunDirectory
 from tclearn.scenarios.runtime.host import Host
-from tclearn.scenarios.runtime.trace import Trace
+from tclearn.scenarios.runtime.trace import TraceWriter
 from tclearn.scenarios.scenario.load import parse
 from tests.core.forge import model_bytes
 from tests.places import CAMPAIGN
@@ -249,7 +249,7 @@ class Wire:
         """Run with every message to hospital-3 replaced by what ``change`` makes of it."""
         directory = RunDirectory(self.folder / "run")
         directory.create("", {"replicas": None})
-        original, add = Host.receive, Trace.add
+        original, add = Host.receive, TraceWriter.add
         wire = self
 
         def receive(host: Host, sender: str, message: Any) -> None:
@@ -258,7 +258,7 @@ class Wire:
             for each in change(message) if is_target and known else [message]:
                 original(host, sender, each)
 
-        def added(trace: Trace, time_us: int, event: str, instance: str, words: Any) -> None:
+        def added(trace: TraceWriter, time_us: int, event: str, instance: str, words: Any) -> None:
             if event == "refuse":
                 wire.refused.append((instance, words["reason"]))
             add(trace, time_us, event, instance, words)
@@ -266,7 +266,7 @@ class Wire:
         patch = pytest.MonkeyPatch()
         self.stack.callback(patch.undo)
         patch.setattr(Host, "receive", receive)
-        patch.setattr(Trace, "add", added)
+        patch.setattr(TraceWriter, "add", added)
         return simulation.simulate(
             self.scenario, self.coalition, directory, lambda _: None, lambda: None
         )

@@ -1,4 +1,4 @@
-"""What a hospital asks of the coalition beside models: to join, to leave, to go back to a model.
+"""Governance requests: to join, to leave, to change a key, to roll back a model.
 
 It signs what it says for one slot and sends it to everybody. The leader of that slot puts it to the
 vote in the place of a model. The hospital asks again in each slot until the coalition has decided,

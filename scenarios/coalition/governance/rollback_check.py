@@ -1,4 +1,4 @@
-"""How a hospital judges accepted models again: on its own data, and as strictly as it can."""
+"""Validates accepted models again, on G and L, to justify a rollback."""
 
 from itertools import pairwise
 

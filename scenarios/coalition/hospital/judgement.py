@@ -1,4 +1,4 @@
-"""A hospital's own judgement of what a leader proposes: of a model, of the end, of a notice."""
+"""A hospital's verdict on a proposal: a model, a collection, keys, a notice or the end."""
 
 from collections.abc import Mapping
 

@@ -1,4 +1,4 @@
-"""Between the learning's words for a model and the ledger's: neither knows the other."""
+"""Converts candidates between the types of `fl` and those of the ledger."""
 
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.candidate import Candidate, ModelClaim

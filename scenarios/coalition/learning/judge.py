@@ -1,4 +1,4 @@
-"""How one hospital judges candidates, and what each of them changes for the next."""
+"""Validates candidate models for one hospital, and updates its acceptance threshold."""
 
 from dataclasses import dataclass, replace
 
@@ -49,13 +49,7 @@ class Judge:
     def bar_after(
         self, bar: AcceptanceThreshold, file: bytes, best_score: int | None
     ) -> AcceptanceThreshold:
-        """The bar while a model is in force; see `Learner.stand`.
-
-        Args:
-            bar: The bar before, for what candidates were like.
-            file: The model.
-            best_score: The best score on G of the models in use.
-        """
+        """The threshold for a current model; `best_score` is as in `Learner.stand`."""
         first = replace(FIRST_BAR, changes=bar.changes)
         if best_score is None:
             return first

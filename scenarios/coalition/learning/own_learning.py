@@ -1,4 +1,4 @@
-"""What users write for the learning side, as the parts that are built in.
+"""Adapts a user's aggregation rules, attacks and checks to the built-in interfaces.
 
     combine(updates, faulty)                  a rule:     float32[n, d] to float32[d]
     mix(updates, faulty)                      one before it: float32[n, d] to float32[m, d]
@@ -33,11 +33,7 @@ _MEANINGLESS: Final = "without meaning", 1.0
 
 
 def rule_of(name: str, *, last: bool) -> Rule:
-    """A user's rule.
-
-    Args:
-        name: The file.
-        last: Whether it combines the updates; else it gives updates to the next rule.
+    """The rule in a user's file: `combine` if it is the last one, otherwise `mix`.
 
     Raises:
         OwnCodeError: The file has none.

@@ -1,4 +1,4 @@
-"""What was handed in: every update, with what only its maker knows of it, and what became of it.
+"""The log of submitted updates, with the origin and the outcome of each.
 
 An observer keeps this. No hospital asks it, and nothing of it is in a message, a trace or a ledger.
 """

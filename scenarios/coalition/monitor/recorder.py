@@ -18,12 +18,7 @@ class Recorder:
     def __init__(
         self, loss_of: Callable[[ModelCandidate], float | None], member_count: int
     ) -> None:
-        """Begin with no rows.
-
-        Args:
-            loss_of: Measures a candidate on G, once, as an observer: no hospital sees it.
-            member_count: Founders of the coalition.
-        """
+        """Take the observer's measure of loss on G, and the number of founders."""
         self._member_count = member_count
         self._loss_of = loss_of
         self.rounds: dict[int, RoundRow] = {}

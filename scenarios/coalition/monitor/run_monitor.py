@@ -1,4 +1,4 @@
-"""What is seen of hospitals from outside: rows of tables, checks of invariants, progress."""
+"""Passes the events of hospitals to the checkers, the recorder and the progress display."""
 
 from collections.abc import Callable, Set
 from dataclasses import dataclass, replace

@@ -1,4 +1,4 @@
-"""What is checked of hidden updates from outside the hospitals: secrecy, and that sums are exact.
+"""Checks the invariants of secure aggregation: confidentiality, and exact sums.
 
 `confidentiality` is judged by what hospitals really show each other, and by what liars have: their
 seeds with everybody, and shares that were dealt to them. An honest update is open to them if all

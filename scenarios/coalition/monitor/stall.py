@@ -1,4 +1,4 @@
-"""When nothing but repetitions is left of a run: it has stalled.
+"""Detects that a run has stalled: only retransmissions remain.
 
 Where messages can get lost, hospitals repeat themselves until a slot is decided, and SCP draws
 leaders for ever. The rule counts *turns*: a turn is over when all that was scheduled at its
@@ -26,13 +26,7 @@ class StallDetector:
     """Notices when nothing but repetitions is left of a run."""
 
     def __init__(self, clock: Clock, plan: RunPlan, loss: Callable[[], float]) -> None:
-        """Begin with nothing said.
-
-        Args:
-            clock: Of the run.
-            plan: What is played.
-            loss: The probability that a message is lost for good, of the worst pair of instances.
-        """
+        """Take `loss`, the probability of losing a message for good on the worst link."""
         self._clock = clock
         self._loss = loss
         self._instance_count = len(plan.configs)

@@ -23,13 +23,7 @@ class TrafficMeter:
         *,
         sealed: bool = False,
     ) -> None:
-        """Count nothing yet.
-
-        Args:
-            network: What carries the messages.
-            overhear: Told of each.
-            sealed: Whether they are sealed, which makes them longer.
-        """
+        """Wrap a network; `sealed` messages are longer by the overhead of encryption."""
         self._network = network
         self._receivers: dict[str, Callable[[str, Any], None]] = {}
         self._before: list[Mapping[tuple[str, str], Traffic]] = []

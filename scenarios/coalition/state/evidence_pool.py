@@ -1,4 +1,4 @@
-"""What a hospital has to say about others: evidence it holds, authors to be quarantined.
+"""The evidence that a hospital holds, and the authors that it would quarantine.
 
 A leader that holds such a motion proposes it in the place of a model; the learning goes on with the
 next leader. Everybody judges a notice by itself: evidence by the genesis alone, a quarantine by its
@@ -48,13 +48,7 @@ class EvidencePool:
     """Open motions of one hospital."""
 
     def __init__(self, node: NodeId, genesis: Block, tell: Callable[[Evidence], None]) -> None:
-        """Know of none.
-
-        Args:
-            node: Whose it is.
-            genesis: By which evidence is judged.
-            tell: Told of all evidence that the hospital comes across.
-        """
+        """Start empty; `tell` is called with all evidence that the hospital finds."""
         self._node = node
         self._genesis = genesis
         self._tell = tell

@@ -126,13 +126,9 @@ class Incarnation:
         return self.kept_keys.keys if masked and self.kept_keys is not None else None
 
     def keep_proposal(self, signed: Signed[Statement], draft: Draft | None) -> None:
-        """Have the disk hold a proposal before this hospital signs anything that follows from it.
+        """Write a proposal to disk before signing anything that follows from it.
 
-        If all crash after they have voted, nobody else could show what they voted for.
-
-        Args:
-            signed: What was signed.
-            draft: What it is about, if it is a proposal.
+        Otherwise the draft would be lost if all hospitals crashed after voting.
         """
         if draft is None:
             return

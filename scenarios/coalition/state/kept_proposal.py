@@ -1,4 +1,4 @@
-"""A proposal as it stands on the disk of who votes on it: after a crash of all it is still known.
+"""The stored form of a proposal, which must survive a crash of all its voters.
 
 Files that a record will name are kept as blobs, the rest beside what the hospital signed. What is
 read back is checked as if it had just arrived.

@@ -1,4 +1,4 @@
-"""What colluders sign in a dispute about hidden updates: each backs what clears another.
+"""The answers of colluders who cover for each other in a dispute about masks.
 
 In the order of their names: each waits for those before it, and says of their masks what they say.
 Then it says of its own mask with the next one what makes its own vectors look proven: the truth, if

@@ -53,12 +53,7 @@ def added_up(rule: NormRule, terms: tuple[SumTerm, ...]) -> EncryptedSum:
 
 
 def check_may_open(request: SumRequest, state: ChainState, keys: SumKeys) -> None:
-    """Check that a sum is of the updates of enough hospitals.
-
-    Args:
-        request: What a leader asks for.
-        state: Our chain.
-        keys: Of the hospital that is asked.
+    """Check that a sum has the updates of a quorum of distinct hospitals.
 
     Raises:
         Violation: ``BAD_AUTHOR``.
@@ -147,15 +142,7 @@ class SumOpening:
         parts: Sequence[Contribution],
         tried: Sequence[tuple[NodeId, ...]] = (),
     ) -> None:
-        """Add up encrypted updates.
-
-        Args:
-            rule: Of their proofs.
-            slot: The open slot.
-            keys: Of the leader.
-            parts: What was handed in, sorted by author.
-            tried: Who was asked before a crash, each time.
-        """
+        """Add up encrypted updates; `tried` are the sets of holders asked before a crash."""
         self.slot = slot
         """The slot."""
         self.parts = tuple(parts)
@@ -196,11 +183,7 @@ class SumOpening:
         return len(totals) == 1 and not any(each.opens for each in self._attempts)
 
     def ask_others(self, last: Collection[NodeId]) -> bool:
-        """Choose who is asked next; False where nobody else can open the sum.
-
-        Args:
-            last: Those who are asked only if it takes them.
-        """
+        """Choose the next holders, avoiding those in `last`; False if no set is left."""
         present = {part.entry.author for part in self.parts}
         chosen = responders_of(self._keys, present, self.slot, self.tried, last)
         if chosen:

@@ -1,4 +1,4 @@
-"""New keys among the hospitals, before they learn on: cards are exchanged, a leader puts them up.
+"""The key exchange of an epoch: hospitals exchange cards, and the leader proposes them.
 
 Source: docs/secure-aggregation.md, epochs.
 """

@@ -1,4 +1,4 @@
-"""An encrypted sum as it stands on the disk of the leader that asks for its opening.
+"""The stored form of an encrypted sum whose decryption a leader has requested.
 
 The updates are kept as files by their digests, as those of a proposal are (`kept_proposal`), and
 the rest beside what the hospital has opened. After a crash it asks for the same sum again.
@@ -52,13 +52,7 @@ _KEPT = codec(_Kept)
 def write_sum(
     parts: Sequence[Contribution], tried: Sequence[tuple[NodeId, ...]], blobs: Blobs
 ) -> bytes:
-    """What is kept of a sum beside its files, which are put among the others.
-
-    Args:
-        parts: The encrypted updates, sorted by author.
-        tried: The holders that are asked, each time.
-        blobs: The files of the hospital.
-    """
+    """Store the files of a sum, and encode the rest with the sets of holders `tried`."""
     kept = tuple(
         _Part(
             author=part.entry.author,

@@ -1,4 +1,4 @@
-"""The exchange of seeds and answers between hospitals, in the slots after a collection."""
+"""Recovers a masked sum in the slots after its collection, with a dispute if that fails."""
 
 from collections.abc import Iterable
 from dataclasses import replace

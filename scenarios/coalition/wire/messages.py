@@ -1,4 +1,4 @@
-"""What hospitals send each other, with the sizes that count on the wire.
+"""The messages between hospitals.
 
 A message is a value; its size is that of its real bytes: the encoded statement, its signature, and
 the model or update that travels with it.

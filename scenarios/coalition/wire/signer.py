@@ -38,14 +38,7 @@ class Signer:
     def __init__(
         self, node: NodeId, keys: Sequence[PrivateKey], chain_id: Digest, state: SignState
     ) -> None:
-        """Sign as the first members do.
-
-        Args:
-            node: Whose signatures they are.
-            keys: Its voting keys, in the order in which it uses them.
-            chain_id: The chain that each signature names.
-            state: What it has signed.
-        """
+        """Take the voting keys in the order of their use, and start with the first."""
         self._node = node
         self._keys = keys
         self._key = keys[0]
@@ -54,12 +47,7 @@ class Signer:
         self._state = state
 
     def follow(self, members: Membership, *, lost: bool) -> None:
-        """Sign from now on with the key and quorum set that the members of a slot know.
-
-        Args:
-            members: Who decides the slot.
-            lost: Whether the first key is lost: the next one takes its place.
-        """
+        """Use the key and quorum set that the members know; never the first key once `lost`."""
         known, held = members.nodes.get(self._node), self._keys[1:] if lost else self._keys
         self._key = next((each for each in held if each.public_key == known), held[0])
         self._quorum_set = members.digests.get(self._node, _NO_QUORUM_SET)

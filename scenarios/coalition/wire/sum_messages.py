@@ -1,4 +1,4 @@
-"""What is said about encrypted sums: which one a leader asks to open, and holders' parts of that.
+"""The messages of threshold decryption: a leader's request, and decryption shares.
 
 A holder of the key never opens ciphertexts that somebody else has added up. A request carries every
 encrypted update as its author signed it.

@@ -68,10 +68,6 @@ class Verifier:
     def check(self, signed: Signed[Statement], members: Membership) -> None:
         """Check the signature of a statement, and that a ledger can hold it.
 
-        Args:
-            signed: The statement.
-            members: Who decides its slot.
-
         Raises:
             SignatureError: When the signer is not of the coalition or did not sign this.
             Violation: When it breaks a ledger's limits, or is a verdict without a fitting reason.
