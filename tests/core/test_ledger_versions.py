@@ -176,6 +176,12 @@ def test_a_ledger_that_cannot_be_read_says_who_wrote_it_and_is_not_judged(
     assert str(refusal.value).endswith(f", found {found}")
 
 
+@pytest.mark.parametrize("later", [{"body_protocol": "own"}, {"body_norm": {"search": {}}}])
+def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
+    with pytest.raises(Violation, match="without features of format 5"):
+        decode_block(_relabelled(Forge(), version=4, **later))
+
+
 def test_a_ledger_of_another_draft_is_valid_or_not_judged_at_all(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -9,12 +9,14 @@ its bytes differ each time it is made while the core hashes of its records do no
 """
 
 import argparse
+import dataclasses
 import json
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import is_dataclass, replace
+from enum import Enum
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args, get_type_hints
 
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest, quorum_set_value
 from tclearn.consensus.statements import (
@@ -45,7 +47,7 @@ from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.possession import POSSESSION_LABEL, prove_possession
 from tclearn.crypto.tensors import read_tensors, tensor_digest
-from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseShares, FalseSum
+from tclearn.ledger.evidence.files import Evidence, FalseClaim, FalseOpening, FalseShares, FalseSum
 from tclearn.ledger.evidence.judgement import (
     Equivocation,
     Evidence,
@@ -61,6 +63,7 @@ from tclearn.ledger.format.attestation import attestations, update_attestation
 from tclearn.ledger.format.block import Block, RecordType, core_hash, core_value, encode_block
 from tclearn.ledger.format.body import CANDIDATE, Candidate, candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.collection import Pledge
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.norm import ProofFile, encode_proof_file
 from tclearn.ledger.format.notice import (
@@ -74,6 +77,7 @@ from tclearn.ledger.format.record import frame
 from tclearn.ledger.format.seal import Seal
 from tclearn.ledger.format.statement import STATEMENT
 from tclearn.ledger.format.versions import v5
+from tclearn.ledger.format.versions.format import Format
 from tclearn.ledger.state import ChainState
 from tests.core.forge import ROW_COUNT, Forge, grow, model_bytes, model_file, small_rule, start
 
@@ -450,7 +454,29 @@ def document() -> dict[str, Any]:
         "files": files(forge, chain),
         "certificates": certificates(),
         "proven": proven(Forge(norm=small_rule())),
+        "shapes": sorted(shapes(Block | Evidence | Pledge | ProofFile, set())),
+        "norm_proofs": {
+            path.name: sha256(path.read_bytes()).hex()
+            for path in sorted(FORMAT.parent.glob("norm_proof/*.proof"))
+        },
     }
+
+
+def shapes(hint: Any, seen: set[type]) -> Iterator[str]:
+    """The fields and words of all stored types, so that a change shows without an example."""
+    for inner in get_args(hint):
+        yield from shapes(inner, seen)
+    if not isinstance(hint, type) or hint in seen or hint is Format:
+        return
+    seen.add(hint)
+    if issubclass(hint, Enum):
+        yield " | ".join(each.value for each in hint)
+    if is_dataclass(hint):
+        hints = get_type_hints(hint)
+        stored = [each.name for each in dataclasses.fields(hint) if each.init]
+        yield ", ".join(stored)
+        for name in stored:
+            yield from shapes(hints[name], seen)
 
 
 def _labelled() -> Digest:

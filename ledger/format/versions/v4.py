@@ -1,7 +1,25 @@
-"""Format 4, which tclearn 0.1.0 wrote at commit a3abdcc."""
+"""Format 4, which tclearn 0.1.0 wrote at commit a3abdcc: format 5 without its additions."""
 
 from dataclasses import replace
 
+from ..scalars import misfit
+from .format import Map
 from .v5 import FORMAT_5
 
-FORMAT_4 = replace(FORMAT_5, number=4)
+
+def _as_now(core: Map) -> Map:
+    """Refuse a genesis that turns on a later feature, which 0.1.0 could not read."""
+    body = core.get("body")
+    if type(body) is dict:
+        norm = body.get("norm")
+        later = body.keys() & {"unreleased"}
+        if type(norm) is dict:
+            later |= norm.keys() & {"adaptive", "search"}
+        if body.get("protocol") == "own":
+            later.add("protocol own")
+        if later:
+            raise misfit("a genesis without features of format 5", min(later))
+    return FORMAT_5.as_now(core)
+
+
+FORMAT_4 = replace(FORMAT_5, number=4, as_now=_as_now)

@@ -4,7 +4,7 @@ from typing import Final
 
 from .format import Format
 
-UNRELEASED: Final[str | None] = "4722e0a5443bfa41"
+UNRELEASED: Final[str | None] = "6ac62fcd21340e74"
 """Tells the drafts of this format apart: it stands in every genesis, and changes with the bytes of
 `tests/vectors/format.json`, which ``python -m tests.vectors.make`` writes. None in a release."""
 
