@@ -23,6 +23,8 @@ REMEMBERED_MAX = 2048
 
 Outcome = Callable[[], str | None]
 """Waits for a verification; what was found instead of a valid signature, or None."""
+_Claim = tuple[PublicKey, str, Sequence[Value]]
+"""Key, label and fields: all that the validity of a signature depends on."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,17 +81,17 @@ class SignatureVerifier:
         self._pool: Executor | None = None
         if thread_count > 1:
             self._pool = ThreadPoolExecutor(thread_count, thread_name_prefix="verify")
-        self._known: dict[tuple[PublicKey, bytes, bytes], Outcome] = {}
+        self._known: dict[bytes, tuple[_Claim, Outcome]] = {}
         self.verified_count = 0
         """Distinct signatures verified."""
 
     def submit(self, check: SignatureCheck) -> Outcome:
         """Verify now, or on another thread; or look up what is known already."""
+        claim = (check.key, check.label, check.fields)  # cheaper to compare than to encode
+        known = self._known.get(check.signature)
+        if known is not None and known[0] == claim:
+            return known[1]
         signed = preimage(check.label, check.fields)
-        name = (check.key, signed, check.signature)
-        known = self._known.get(name)
-        if known is not None:
-            return known
         if len(self._known) >= REMEMBERED_MAX:
             self._known.clear()
         self.verified_count += 1
@@ -99,7 +101,7 @@ class SignatureVerifier:
             outcome: Outcome = lambda: found  # noqa: E731 (a value as a function, like a future's)
         else:
             outcome = self._pool.submit(_verify, check.key, signed, check.signature, context).result
-        self._known[name] = outcome
+        self._known[check.signature] = claim, outcome
         return outcome
 
     def invalid(self, check: SignatureCheck) -> str | None:

@@ -5,6 +5,7 @@ Source: C2SP signed-note and tlog-checkpoint.
 
 import re
 from base64 import b64decode, b64encode
+from functools import lru_cache
 from typing import Final
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest
@@ -83,6 +84,7 @@ def shown(text: str) -> str:
     return cut if cut and cut.isprintable() else repr(cut)
 
 
+@lru_cache(maxsize=1024)  # every checkpoint of a run has the same signers
 def check_name(name: str) -> None:
     """Check that a signer may have a name.
 

@@ -4,7 +4,6 @@ Each is read strictly: the exact type, and a limit on every number and length.
 """
 
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Annotated, Any, Generic, TypeVar
@@ -144,9 +143,11 @@ def _read_digest(value: Any) -> Digest:
 
 
 def _read_node(value: Any) -> NodeId:
-    if type(value) is str:
-        with suppress(IdentityError):
+    try:
+        if type(value) is str:
             return _node(value)
+    except IdentityError:
+        pass
     raise misfit("the name of a node", value)
 
 
