@@ -62,7 +62,7 @@ class Chain:
 
 
 @dataclass(frozen=True, slots=True)
-class Jurisdiction:
+class ConvictionScope:
     """Whom a chain may convict."""
 
     begun: Mapping[str, Digest]
@@ -90,7 +90,7 @@ class Chains:
 
     found: Mapping[Digest, Chain]
     """By genesis."""
-    law: Jurisdiction
+    law: ConvictionScope
     """Whom each of them may convict."""
 
     @property
@@ -136,4 +136,4 @@ def chains_of(
         reference = max(speaking or replicas, key=lambda each: each.block_count)
         found[chain_id] = Chain(chain_id, replicas, speaking, reference)
     begun = {each.directory.name: each.core_hash(0) for each in ours if each.block_count}
-    return Chains(found, Jurisdiction(begun, anchored))
+    return Chains(found, ConvictionScope(begun, anchored))

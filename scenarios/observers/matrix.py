@@ -12,7 +12,7 @@ from tclearn.ledger.format.epoch import EpochCandidate
 
 from ..adversaries import expanded, lying_hospitals
 from ..replay.audit import inputs_of, main_group
-from ..replay.report import Progress, ReplayReport, Tally
+from ..replay.report import Progress, ReplayReport, ReplayReportBuilder
 from ..replay.rerun import compare_replicas, replayed
 from ..runs.inputs import Inputs
 from ..runs.summary import stated_by
@@ -90,7 +90,7 @@ def observe(
         StoreError: When ``run`` is not a run directory, a file cannot be read, or there is no room
             for the replay.
     """
-    tally = Tally()
+    tally = ReplayReportBuilder()
     group = main_group(run, tally)
     inputs = None if group is None else inputs_of(run, group, tally, data, alone=True)
     if group is None or inputs is None:

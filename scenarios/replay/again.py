@@ -17,7 +17,7 @@ from ..runs.walk import Step, walk
 from ..runtime.directory import TRACE_FILE, replica_name
 from ..runtime.findings import WHOLE, Ending
 from .audit import inputs_of, main_group
-from .report import Progress, Tally
+from .report import Progress, ReplayReportBuilder
 from .traces import TraceComparison, compare_traces
 
 if TYPE_CHECKING:
@@ -109,7 +109,7 @@ def replay(
         StoreError: When ``run`` is not a run directory, a file cannot be read, or there is no room
             for the replay.
     """
-    tally = Tally()
+    tally = ReplayReportBuilder()
     directories = replica_directories(run)
     group = main_group(run, tally)
     inputs = None if group is None else inputs_of(run, group, tally, data, alone=True)
@@ -123,7 +123,7 @@ def _replay(
     directories: Sequence[Path],
     replicas: Sequence[Path],
     inputs: "Inputs",
-    tally: Tally,
+    tally: ReplayReportBuilder,
     progress: Progress,
     timeline: "Timeline | None",
 ) -> Replay:
@@ -165,14 +165,16 @@ def _replay(
     return Replay(status, True, whole, *compared)
 
 
-def _not_replayed(run: Path, directories: Sequence[Path], tally: Tally) -> Replay:
+def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBuilder) -> Replay:
     pairs = {each.name: ReplicaPair(*_end(each), *_NOTHING) for each in directories}
     report, stated = tally.report(), stated_by(run)
     compared = (stated.trace_digest, None, pairs, report.findings, report.unchecked)
     return Replay(stated.status, False, False, None, *compared)
 
 
-def _traces(run: Path, again: Path, tally: Tally, *, whole: bool) -> TraceComparison | None:
+def _traces(
+    run: Path, again: Path, tally: ReplayReportBuilder, *, whole: bool
+) -> TraceComparison | None:
     recorded = run / TRACE_FILE
     if not recorded.is_file():
         tally.leave(f"the run has no {TRACE_FILE}: only its blocks were compared")

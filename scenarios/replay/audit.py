@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tclearn.crypto.digest import Digest
-from tclearn.ledger.audit.chains import Jurisdiction
+from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.audit.reference import reference_of
 from tclearn.ledger.audit.subject import replica_directories
 from tclearn.ledger.format.genesis import Genesis
@@ -16,7 +16,7 @@ from tclearn.ledger.storage.segments import segment_path
 
 from ..runs.walk import Broken, Step, walk
 from ..runtime.directory import SCENARIO_FILE
-from .report import Progress, ReplayLevel, ReplayReport, Tally
+from .report import Progress, ReplayLevel, ReplayReport, ReplayReportBuilder
 
 if TYPE_CHECKING:
     from ..runs.inputs import Inputs
@@ -57,10 +57,10 @@ def audit_by_replay(
         ScenarioError: When ``data`` are others.
         StoreError: When ``run`` is not a run directory, or there is no room for the replay.
     """
-    tally = Tally()
+    tally = ReplayReportBuilder()
     groups = by_genesis(run, tally)
     begun = {each.name: group.chain_id for group in groups for each in group.replicas}
-    law = Jurisdiction(begun, anchored)
+    law = ConvictionScope(begun, anchored)
     for group in groups:
         inputs = inputs_of(run, group, tally, data, alone=len(groups) == 1)
         if inputs is None:
@@ -74,7 +74,7 @@ def audit_by_replay(
     return tally.report()
 
 
-def by_genesis(run: Path, tally: Tally) -> list[ChainReplicas]:
+def by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
     """Group the replicas of a run by their genesis, first those that others are held against."""
     groups: dict[Digest, ChainReplicas] = {}
     reference = reference_of(run).directory
@@ -95,7 +95,7 @@ def by_genesis(run: Path, tally: Tally) -> list[ChainReplicas]:
     return sorted(groups.values(), key=lambda each: each.chain_id != main)
 
 
-def main_group(run: Path, tally: Tally) -> ChainReplicas | None:
+def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:
     """The replicas that a replay is compared with; of others it is said that they are not."""
     groups = by_genesis(run, tally)
     for group in groups[1:]:
@@ -105,7 +105,7 @@ def main_group(run: Path, tally: Tally) -> ChainReplicas | None:
 
 
 def inputs_of(
-    run: Path, group: ChainReplicas, tally: Tally, data: Path | None, *, alone: bool
+    run: Path, group: ChainReplicas, tally: ReplayReportBuilder, data: Path | None, *, alone: bool
 ) -> "Inputs | None":
     """The inputs that a genesis names; None, and why in the tally, where there are no such."""
     from ..runs.inputs import SCENARIO_DIFFERS, IncomparableError, rebuild

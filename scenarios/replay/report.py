@@ -42,7 +42,7 @@ class ReplayReport:
 
 
 @dataclass(slots=True)
-class Tally:
+class ReplayReportBuilder:
     """Collects a report while an audit goes on."""
 
     counters: ReplayCounters = field(default_factory=ReplayCounters)

@@ -22,11 +22,15 @@ from ..runs.walk import Broken, Step, walk
 from ..runtime.directory import RunDirectory, replica_name
 from ..runtime.findings import WHOLE
 from .divergence import Divergence, first_divergence, trained_otherwise
-from .report import Progress, Tally
+from .report import Progress, ReplayReportBuilder
 
 
 def rerun(
-    run: Path, replicas: Sequence[Path], inputs: Inputs, tally: Tally, progress: Progress
+    run: Path,
+    replicas: Sequence[Path],
+    inputs: Inputs,
+    tally: ReplayReportBuilder,
+    progress: Progress,
 ) -> None:
     """Run a scenario again in a temporary directory and compare what comes out.
 
@@ -82,7 +86,7 @@ def compare_replicas(
     replicas: Sequence[Path],
     again: RunDirectory,
     inputs: Inputs,
-    tally: Tally,
+    tally: ReplayReportBuilder,
     *,
     whole: bool = True,
 ) -> None:
@@ -112,7 +116,9 @@ def compare_replicas(
 class _Comparison:
     """Compares recorded replicas with replayed ones."""
 
-    def __init__(self, run: Path, tally: Tally, *, finished: bool, whole: bool) -> None:
+    def __init__(
+        self, run: Path, tally: ReplayReportBuilder, *, finished: bool, whole: bool
+    ) -> None:
         self._run = run
         self._tally = tally
         self._finished = finished

@@ -21,7 +21,7 @@ from tclearn.crypto.errors import ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.validate import Reason, Validation
-from tclearn.ledger.audit.chains import Jurisdiction
+from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.audit.subject import BLOBS_FOLDER, ledger_size
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.block import RecordType
@@ -42,7 +42,7 @@ from ..coalition.hospital.judgement import (
 )
 from ..runs.inputs import Inputs
 from ..runs.walk import Broken, Step, walk
-from .report import Progress, Tally
+from .report import Progress, ReplayReportBuilder
 from .signers import Signers
 from .validation_cache import Bars, ValidationCache
 
@@ -71,9 +71,9 @@ def revalidate(
     run: Path,
     replicas: Sequence[Path],
     inputs: Inputs,
-    tally: Tally,
+    tally: ReplayReportBuilder,
     progress: Progress,
-    law: Jurisdiction,
+    law: ConvictionScope,
 ) -> None:
     """Judge the candidates of some replicas again, height by height.
 
@@ -99,7 +99,7 @@ def revalidate(
         sizes = [each.advance() for each in reading]
         reading = [each for each, size in zip(reading, sizes, strict=True) if size]
         done += sum(sizes)
-        progress("judging again", done, total)
+        progress("revalidating", done, total)
     tally.counters.validations += cache.validation_count
 
 
@@ -112,7 +112,7 @@ class _Replica:
         directory: Path,
         cache: ValidationCache,
         blobs: BlobStore,
-        tally: Tally,
+        tally: ReplayReportBuilder,
         signers: Signers,
     ) -> None:
         self._run = run
@@ -137,7 +137,7 @@ class _Replica:
                 return step.size_bytes if self._raise_bars(step) else 0
 
     def _stop(self, height: int, reason: str) -> int:
-        self._tally.leave(f"{self._name}: not judged again from height {height} on: {reason}")
+        self._tally.leave(f"{self._name}: not revalidated from height {height} on: {reason}")
         return 0
 
     def _judge(self, step: Step) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.audit.chains import Jurisdiction
+from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.authority import sealed_statements, signature_check
 from tclearn.ledger.keyring import Keyring
 from tclearn.ledger.signatures import invalid
@@ -20,7 +20,7 @@ from ..runs.walk import Step
 class Signers:
     """Follows a replica, beside the others that begin with its genesis."""
 
-    def __init__(self, law: Jurisdiction, others: Mapping[str, "Signers"]) -> None:
+    def __init__(self, law: ConvictionScope, others: Mapping[str, "Signers"]) -> None:
         """Start.
 
         Args:

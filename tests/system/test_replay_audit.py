@@ -487,7 +487,7 @@ def test_what_follows_a_broken_block_is_left_to_the_levels_below(run: Path) -> N
     report = audit_by_replay(run, "L5")
     assert report.findings == ()
     assert report.unchecked == (
-        "hospital-1: not judged again from height 2 on: the block is not sound (BAD_HEIGHT)",
+        "hospital-1: not revalidated from height 2 on: the block is not sound (BAD_HEIGHT)",
         "hospital-1: not replayed from height 2 on: the block is not sound (BAD_HEIGHT)",
     )
 
@@ -648,7 +648,7 @@ def test_progress_goes_to_the_end_of_each_task(small: Path) -> None:
     said: list[tuple[str, int, int]] = []
     audit_by_replay(small, "L5", lambda *words: said.append(words))
     last = {task: (done, total) for task, done, total in said}
-    assert list(last) == ["judging again", "replaying"]
+    assert list(last) == ["revalidating", "replaying"]
     size = sum(path.stat().st_size for path in small.glob("ledger/*/*.seg"))
     assert list(last.values()) == [(size, size), (END, END)]
 

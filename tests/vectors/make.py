@@ -50,7 +50,6 @@ from tclearn.crypto.tensors import read_tensors, tensor_digest
 from tclearn.ledger.evidence.files import Evidence, FalseClaim, FalseOpening, FalseShares, FalseSum
 from tclearn.ledger.evidence.judgement import (
     Equivocation,
-    Evidence,
     FalseProof,
     FalseRowCount,
     ForkEvidence,
