@@ -84,7 +84,7 @@ def least_overlap(trust: Mapping[str, AtLeast], *, deletion: bool) -> int | None
             matrix[row, column] = coefficient
     found = milp(
         np.isin(np.arange(size), list(liar.values())).astype(np.float64),
-        integrality=1,
+        integrality=np.ones(size, dtype=np.int64),
         bounds=Bounds(0, 1),
         constraints=LinearConstraint(matrix.tocsr(), [least for _, least in rows]),
         options={"node_limit": _BRANCHES_MAX},
