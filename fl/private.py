@@ -191,11 +191,12 @@ def _one_by_one(
     units: Labels,
 ) -> torch.Tensor:
     """`clipped_sum` for any torch module, by autograd and without dropout."""
+    assert spec.net is not None
     weights = {name: each.requires_grad_() for name, each in unflatten(spec, flat).items()}
     total = torch.zeros_like(flat)
     for rows in chain.from_iterable(_rows_by_size(units)):
         loss = cross_entropy(scores(spec, weights, features[rows]), labels[rows], reduction="sum")
-        found = torch.autograd.grad(loss, list(weights.values()))
+        found = spec.net.gradients(loss, weights)
         gradient = torch.cat([each.flatten() for each in found])
         total += gradient * (clip / gradient.norm().clamp(min=clip))
     return total

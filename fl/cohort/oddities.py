@@ -21,6 +21,7 @@ NEARLY_ALL: Final = 0.995
 UNIT_FACTOR: Final = 5.0
 """Between the medians of two sites, from which on they may measure in other units."""
 
+_ROW_COUNTER: Final = "counts the rows: drop it unless it measures something"
 _ID: Final = re.compile(r"(^|[^a-z])(id|ids|nr|no|number|mrn|code|index|key)([^a-z]|$)")
 _SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 8888, 9999, 99999})
 
@@ -43,8 +44,8 @@ def of_numbers(
         return
     whole = bool((values == np.floor(values)).all())
     if whole and len(values) == len(present):
-        if len(present) > 2 and (np.diff(present) > 0).mean() in (0, 1):
-            yield "counts the rows: drop it unless it measures something"
+        if _counts_rows(present):
+            yield _ROW_COUNTER
         elif _ID.search(re.sub("(?<=[a-z])(?=[A-Z])", " ", name).lower()):
             yield "is another number in each row: an id? drop it"
     elif whole and len(values) > len(present) / CODES_MAX and re.search(r"(?i)(\b|_)id$", name):
@@ -115,6 +116,16 @@ def warnings_of(dataset: Dataset) -> Iterator[str]:
     for index, names in dataset.categories.items():
         for remark in _spellings(names, "categories"):
             yield f"{dataset.feature_names[index]}: {remark}"
+    for index, name in enumerate(dataset.feature_names):
+        if index in dataset.rules and _counts_rows(dataset.measurements[:ROWS_MAX, index]):
+            yield f"{name}: {_ROW_COUNTER}"
+
+
+def _counts_rows(column: Measurements) -> bool:
+    """Whether a column rises or falls in every row by a whole number."""
+    steps = np.diff(column)
+    is_monotonic = (steps > 0).all() or (steps < 0).all()
+    return len(steps) > 1 and bool(is_monotonic and (steps % 1 == 0).all())
 
 
 def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
@@ -165,8 +176,8 @@ def _tells(column: Measurements, labels: Labels) -> Iterator[str]:
         base = max(members.mean(), 1 - members.mean())
         below = np.concatenate(([0], np.cumsum(members[order])))[ends]
         right = below + (len(rows) - ends) - (members.sum() - below)
-        shares = [*(right / len(rows)), (missing == members).mean()]
-        told = max(max(share, 1 - share) for share in shares)
+        shares = np.append(right / len(rows), (missing == members).mean())
+        told = float(np.maximum(shares, 1 - shares).max())
         if told >= NEARLY_ALL > base:
             yield _alone(told)
             return

@@ -143,7 +143,7 @@ def _numbered(table: Table, name: str, gaps: MissingValues) -> tuple[Labels, int
         _refuse_unknown(table, name, "")
     # 1001 and 1001.0 are one patient.
     keys = {text: str(value) for text in names.texts if (value := as_number(text)) is not None}
-    codes = renamed(names, keys).codes
+    codes = renamed(names, keys).codes if keys else names.codes
     unknown = codes < 0
     codes[unknown] = np.arange(unknown.sum()) + codes.max(initial=-1) + 1
     return codes, int(unknown.sum())

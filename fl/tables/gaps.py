@@ -29,7 +29,7 @@ _NUMBER: Final = re.compile(r"[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?", re.ASCII
 
 def is_usual(text: str) -> bool:
     """Whether a text is one that people write for a missing value."""
-    return folded(text) in USUAL
+    return not text[-1:].isdigit() and folded(text) in USUAL  # quick for a million ids
 
 
 def may_be_name(text: str, column: Collection[str]) -> bool:

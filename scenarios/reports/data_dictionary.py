@@ -171,7 +171,7 @@ def figures(dataset: Dataset) -> dict[str, Any]:
 def about(dataset: Dataset) -> str:
     """Say what a data set is, in a sentence."""
     known = dataset.patients is not None
-    whose = "" if known else "; nothing says whose a row is: each counts as a patient"
+    whose = "" if known else "; no patient ids, so each row counts as a patient"
     repeats = repeat_count(dataset)
     again = f", {repeats} of them repeat another and stay with it" if repeats else ""
     columns = f"{len(dataset.feature_names)} features"
@@ -222,14 +222,14 @@ def _grids(check: DataCheck) -> Iterator[Grid]:
         grid = Grid((grid.head[0], "hospital", *grid.head[1:]), rows)
     yield grid
     entries = check.dictionary.entries[:COLUMNS_MAX]
-    rows = [(each.name, each.role, _values(each), _gaps(each)) for each in entries]
+    rows = [(each.name, each.role, each.kind, _values(each), _gaps(each)) for each in entries]
     if more := len(check.dictionary.entries) - len(entries):
-        rows.append((f"and {more} more", "", "", ""))
-    yield Grid(("column", "role", "values", "missing"), rows)
+        rows.append((f"and {more} more", "", "", "", ""))
+    yield Grid(("column", "role", "kind", "values", "missing"), rows)
     features = [entry for entry in entries if entry.role == "feature" and entry.sites]
     if features and len(features[0].sites) <= SITES_MAX:
         yield Grid(
-            ("median, or most frequent", *features[0].sites),
+            ("median or mode", *features[0].sites),
             [(each.name, *map(_middle, each.sites.values())) for each in features],
         )
 

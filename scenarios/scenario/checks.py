@@ -82,9 +82,10 @@ def breaks_in_data(data: DataSection) -> Iterator[Break]:
         advice = known_as(source, DATA_SETS)
         found, ends = f"unknown data set '{shown(source)}'", ", ".join(DATA_SUFFIXES)
         yield ("data", "source"), f"{found}; {advice} (the path of a file ends in {ends})"
+        return
     yield from breaks_in_source(data)
     suffixes = set(map(suffix_of, data.files.values()))
-    if not suffixes & set(TABLE_SUFFIXES):
+    if suffixes <= {*DATA_SUFFIXES} - {*TABLE_SUFFIXES}:
         arrays = "; arrays have `sites` and `patients` beside `labels`"
         for key in of_tables(data):
             more = arrays if ARRAYS_SUFFIX in suffixes and key in ("site", "patient") else ""

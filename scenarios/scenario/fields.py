@@ -44,6 +44,9 @@ NAME_PATTERN: Final = r"^[a-z][a-z0-9-]{0,63}$"
 SHA256_PATTERN: Final = r"^[0-9a-f]{64}$"
 """What a SHA-256 looks like."""
 
+_TYPOGRAPHIC: Final = re.compile(r"[\u00a0\u2009\u202f\u3000\u200c\u200d]")
+"""Spaces and joiners that belong to ordinary text, although Python does not call them printable."""
+
 NEVER: Final = "never"
 """What is written for a partition that does not heal."""
 
@@ -146,7 +149,7 @@ def _node_name(value: str) -> NodeId:
 
 
 def _one_line(value: str) -> str:
-    if value and not value.isprintable():
+    if not _TYPOGRAPHIC.sub("", value).isprintable():
         raise refusal("expected one line of printable text")
     return value
 

@@ -124,7 +124,7 @@ def _breaks_in_latency(path: Path, latency: Latency) -> Iterator[Break]:
             if (delays is None) == (file is None):
                 found = "neither" if delays is None else "both"
                 yield path, f"expected 'delays' or 'file', found {found}"
-            if file is not None and not file.endswith(DELAYS_SUFFIXES):
+            if file is not None and not file.lower().endswith(DELAYS_SUFFIXES):
                 ends = " or ".join(DELAYS_SUFFIXES)
                 yield (*path, "file"), f"expected a path that ends in {ends}, found '{shown(file)}'"
         case Constant() | Normal():

@@ -66,6 +66,15 @@ _ADVICE: Final[Mapping[str, str]] = {
     "expected <block end>": "the indentation does not match the lines above",
 }
 
+_TYPING_FAULTS: Final[Mapping[str, str]] = {
+    r"^[ -]*(\w+:)?\u00a0": "found a no-break space; replace it with a plain space",
+    r"^```": "found a Markdown code fence; remove it",
+    r"^\s*\w+ *= *\S": "expected 'key: value', found '='",
+    r"decimal: *,": 'put the comma in quotes: decimal: ","',
+    r"\{.*: \d+,\d": "between braces a comma separates entries; write a decimal point",
+}
+_LINE_SEARCHED_MAX: Final = 500
+
 Tree: TypeAlias = "str | int | float | bool | list[Tree] | dict[str, Tree]"
 """What a YAML text holds."""
 
@@ -143,13 +152,23 @@ class _Reader:
             self._events = YAML(typ="safe", pure=True).parse(self._text)
             return self._read_stream()
         except MarkedYAMLError as error:
-            raise self._fault(_line_of(error), _in_our_words(error)) from None
+            line = _line_of(error)
+            raise self._typing_fault(line) or self._fault(line, _in_our_words(error)) from None
         except ReaderError as error:
             line = self._text.count("\n", 0, error.position) + 1
             found = f"U+{error.character:04X}"
             raise self._fault(line, f"expected printable text, found {found}") from None
         except YAMLError as error:
             raise self._fault(1, f"not YAML: {str(error).splitlines()[0]}") from None
+
+    def _typing_fault(self, line: int) -> ScenarioError | None:
+        """Look for a known cause of a syntax error, in its line and the one before."""
+        lines = list(enumerate(self._text.split("\n"), 1))[max(0, line - 2) : line]
+        for number, text in reversed(lines):
+            for pattern, advice in _TYPING_FAULTS.items():
+                if re.search(pattern, text.partition("#")[0][:_LINE_SEARCHED_MAX]):
+                    return self._fault(number, advice)
+        return None
 
     def _read_stream(self) -> "Tree | None":
         tree: Tree | None = None
@@ -179,7 +198,8 @@ class _Reader:
             return self._sequence(path)
         if not isinstance(event, ScalarEvent) or _is_null(event):
             where = f"{dotted(path)}: no value; give one or remove the key"
-            raise self._fault(self._lines.get(path, _line(event)), where)
+            line = self._lines.get(path, _line(event))
+            raise self._typing_fault(line) or self._fault(line, where)
         return str(event.value) if event.style else _plain(event.value)
 
     def _sequence(self, path: Path) -> list[Tree]:

@@ -23,13 +23,22 @@ def read_json(path: Path) -> Any:
         return json.loads(text, object_pairs_hook=_once, parse_constant=_refused)
     except json.JSONDecodeError as error:
         place = f"{path}:{error.lineno}:{error.colno}"
-        raise TrustError(f"{place}: expected JSON; {error.msg}") from None
+        raise TrustError(f"{place}: expected JSON; {_cause(error)}") from None
     except RecursionError:
         raise TrustError(f"{path}: expected lists and objects less deep than these") from None
     except _KeyTwiceError as error:
         raise TrustError(f"{path}: expected each key once, found {error} twice") from None
     except ValueError as error:  # NaN, or a number of too many digits
         raise TrustError(f"{path}: expected plain numbers; {error}") from None
+
+
+def _cause(error: json.JSONDecodeError) -> str:
+    before, rest = error.doc[: error.pos].rstrip(), error.doc[error.pos :]
+    if rest.startswith(("//", "/*", "#", "```")):
+        return "remove the comment or code fence"
+    if before.endswith(",") and rest.startswith(("]", "}")):
+        return "remove the comma before this bracket"
+    return error.msg if error.doc.strip() else "the file is empty"
 
 
 class _KeyTwiceError(Exception):

@@ -104,16 +104,16 @@ def test_a_model_is_asked_whether_it_learned_marked_images(place: Path) -> None:
     words = ("watermark", "trained-on", place / "model", "--images", scans, *key)
     status, out, err = called(*words)
     assert status == 1, err
-    assert "this does not show that images were not used" in out
+    assert "this does not show that the images were not used" in out
     status, _, err = called("data", "mark", place / "clinic.csv", *key, "--learnable")
     assert status == 2
     assert "only images carry a learnable mark" in err
 
 
 def test_a_marked_table_keeps_missing_codes_and_is_safe_in_a_spreadsheet(tmp_path):
-    rows = [f"{999 if n % 10 == 0 else 50.25 + n / 2},=A{n}" for n in range(100)]
+    rows = [f"{999 if n % 10 == 0 else 50.25 + n / 2},=A{n},{n * 37 % 101}.25" for n in range(100)]
     file, copy, key = tmp_path / "x.csv", tmp_path / "x-a.csv", ("--key", tmp_path / "k")
-    file.write_text("\n".join(["weight,note", *rows]), "utf-8-sig")
+    file.write_text("\n".join(["weight,note,crp", *rows]), "utf-8-sig")
     assert called("data", "mark", file, "--for", "a", *key)[0] == 0
-    assert copy.read_text().startswith("\ufeffweight,note\n999,'=A0\n")
+    assert copy.read_text().startswith("\ufeffweight,note,crp\n999,'=A0,")
     assert called("data", "trace", copy, "--for", "a", *key, "--original", file)[0] == 0
