@@ -20,6 +20,7 @@ from torch.nn.functional import cross_entropy
 from .cohort import Samples
 from .cohort.dataset import Labels
 from .model import ModelSpec, as_tensors, scores, unflatten
+from .net import Net
 from .training.spec import TrainingSpec
 from .update import norm_of
 
@@ -132,7 +133,7 @@ def clipped_sum(
     """
     if spec.net is not None:
         units = np.arange(len(labels)) if patients is None else patients
-        return _one_by_one(spec, flat, features, labels, clip, units)
+        return _one_by_one(spec, spec.net, flat, features, labels, clip, units)
     values = list(unflatten(spec, flat).values())
     layers = list(zip(values[0::2], values[1::2], strict=True))
     inputs = [features]
@@ -184,6 +185,7 @@ def _rows_by_size(units: Labels) -> Iterator[torch.Tensor]:
 
 def _one_by_one(
     spec: ModelSpec,
+    net: Net,
     flat: torch.Tensor,
     features: torch.Tensor,
     labels: torch.Tensor,
@@ -191,12 +193,11 @@ def _one_by_one(
     units: Labels,
 ) -> torch.Tensor:
     """`clipped_sum` for any torch module, by autograd and without dropout."""
-    assert spec.net is not None
     weights = {name: each.requires_grad_() for name, each in unflatten(spec, flat).items()}
     total = torch.zeros_like(flat)
     for rows in chain.from_iterable(_rows_by_size(units)):
         loss = cross_entropy(scores(spec, weights, features[rows]), labels[rows], reduction="sum")
-        found = spec.net.gradients(loss, weights)
+        found = net.gradients(loss, weights)
         gradient = torch.cat([each.flatten() for each in found])
         total += gradient * (clip / gradient.norm().clamp(min=clip))
     return total
