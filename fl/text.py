@@ -14,6 +14,7 @@ _SPACES: Final = "".join(map(chr, (0xA0, 0x1680, *range(0x2000, 0x200B), 0x202F,
 _UNSEEN: Final = "\u00ad\u200b\u200e\u200f\u2060\ufeff"
 """Characters without a width: optional line breaks, direction marks and byte-order marks."""
 _PLAIN: Final = str.maketrans(_SPACES, " " * len(_SPACES), _UNSEEN)
+_DIGITS: Final = {0x2212: "-", 0x2013: "-"} | {0xFEE0 + code: chr(code) for code in range(43, 58)}
 _FORMULA: Final = re.compile(r"\s*[=+\-@].", re.DOTALL)
 _SIGNED_NUMBER: Final = re.compile(r"[+-][.,]?\d[\d.,' ]*([eE][+-]?\d+)?%?", re.ASCII)
 
@@ -29,6 +30,11 @@ def folded(text: str) -> str:
     """Return a key that ignores case, letter width, spacing and a final period."""
     plain = unicodedata.normalize("NFKC", formed(text)).casefold()
     return " ".join(plain.replace("_", " ").split()).rstrip(". \0")
+
+
+def ascii_digits(text: str) -> str:
+    """Replace typographic minus signs and full-width digits; unlike NFKC, this keeps `10²`."""
+    return text.translate(_DIGITS)
 
 
 def alike(texts: Iterable[str]) -> list[tuple[str, ...]]:

@@ -9,7 +9,7 @@ from typing import Final
 
 import numpy as np
 
-from ..tables.gaps import as_number, is_usual
+from ..tables.gaps import as_number, is_usual, may_be_name
 from ..text import alike
 from .dataset import Dataset, Labels, Measurements
 
@@ -78,7 +78,7 @@ def of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterat
     numbers = [name for name in names if as_number(name) is not None]
     if len(numbers) > CODES_MAX and len(numbers) > len(names) / 2:
         yield f"{len(numbers)} of its {len(names)} categories are numbers: is it a measurement?"
-    gaps = [name for name in names if is_usual(name) and name.lower() != "none"]
+    gaps = [name for name in names if is_usual(name) and not may_be_name(name, names)]
     if gaps:
         yield (
             f"{_listed(gaps)} is a category: if it stands for a missing value, add it to "

@@ -54,12 +54,12 @@ def days_of(column: Column, order: Order) -> Floats:
 
 
 def day_of(text: str, order: Order) -> float:
-    """Return days since 1970, or NaN if the text is no date; ISO 8601 is read in any order."""
+    """Return days since 1970, or NaN if the text is no date; the order decides ambiguous ones."""
     if _ISO.match(text):
         with suppress(ValueError):
             time = datetime.fromisoformat(text)
             return time.replace(tzinfo=time.tzinfo or UTC).timestamp() / 86_400
-    if (month_name := _MONTH.search(text)) and order != "year-first":
+    if (month_name := _MONTH.search(text)) and not text[:4].isdigit():
         order = "day-first" if month_name.start() else "month-first"
     found = _DATE.fullmatch(_in_digits(text))
     if found is None:

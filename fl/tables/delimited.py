@@ -67,6 +67,11 @@ def read_delimited(
         head = body.head()
         names, last, remarks = read_header(path, head, label)
         header_line = head[last].line
+        if len(names) == 1 and len(names[0].split()) > 2:
+            raise DataError(
+                f"{path}, line {header_line}: found one column; separate the cells by commas, "
+                f"semicolons or tabs"
+            )
         body = _Body(path, data, head[last].end, header_line, body.separator)
     found, columns, line_of = body.read(tuple(names))
     table = Table(

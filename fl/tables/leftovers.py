@@ -135,7 +135,7 @@ def _begins_with_units(table: Table) -> bool:
         return False
     if any(_repeats(column, cell) for column, cell in filled):
         return False
-    return any(_is_numeric(column) for column, _ in filled)
+    return not filled or any(_is_numeric(column) for column, _ in filled)
 
 
 def _is_numeric(column: Column) -> bool:

@@ -15,6 +15,7 @@ import numpy.typing as npt
 import pyarrow as arrow
 import pyarrow.compute as compute
 
+from ..text import ascii_digits
 from .rules import Sign
 from .table import Column, Table, Truths, is_text, mapped, truths
 
@@ -23,8 +24,6 @@ Floats = npt.NDArray[np.float64]
 _SAMPLE: Final = 1000
 _OTHER: Final[dict[Sign, Sign]] = {".": ",", ",": "."}
 _GROUPED_BY_SPACES: Final = "^[+-]?\\d{1,3}([ '\u2019]\\d{3})+([.,]\\d+)?$"
-_TO_ASCII: Final = {0x2212: "-", 0x2013: "-"} | {0xFEE0 + code: chr(code) for code in range(43, 58)}
-"""Typographic minus signs, and the full-width digits and signs of East Asian keyboards."""
 _WHOLE: Final = r"^[+-]?\d+([eE][+-]?\d+)?$"
 _LARGE: Final = r"^[+-]?[1-9]\d{2,}$"
 
@@ -97,7 +96,7 @@ def _uniform(column: Column, sign: Sign) -> Floats | None:
 def _mixed(column: Column, declared: Sign | None, elsewhere: Callable[[], Sign | None]) -> Numbers:
     """The same cell by cell, whatever signs they have."""
     is_ascii = _all(compute.string_is_ascii(column))
-    texts = column if is_ascii else mapped(column, lambda text: text.translate(_TO_ASCII))
+    texts = column if is_ascii else mapped(column, ascii_digits)
     spaced = _matches(texts, _GROUPED_BY_SPACES)
     if spaced.any():
         joined = compute.replace_substring_regex(texts, "[ '\u2019]", "")

@@ -12,6 +12,7 @@ from ..runs import RUNS_FOLDER
 from ..runs.results import RunResult
 from ..runs.running import run
 from ..runs.words import repeating, without_places
+from ..scenario.data import data_warnings
 from ..scenario.document import Document
 from ..scenario.fields import NAME_PATTERN
 from ..scenario.load import scenario_from
@@ -62,6 +63,8 @@ def run_given(
 
         chosen = (*written(data, Path(f"{place}.csv"), roles), *chosen)
     scenario = scenario_from(document, chosen)
+    for warning in data_warnings(scenario.data):
+        say(warning)
     repeat = None
     if data is None and is_named(source):
         repeat = command_line(without_places(repeating(str(source), scenario, chosen)))

@@ -53,7 +53,7 @@ def read_years(stated: Sequence[str]) -> Years:
     """
     years = dict(DEFAULT)
     for each in stated:
-        name, _, year = each.partition("=")
+        name, _, year = map(str.strip, each.partition("="))
         if name not in set(Algorithm):
             known = ", ".join(Algorithm)
             raise ScenarioError(f"--breaks {each}: there is no algorithm {name!r}; take {known}")

@@ -4,6 +4,7 @@ Every fault is a sentence with its file (or override), line and YAML path, what 
 found, and a suggestion where a name is close.
 """
 
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from copy import deepcopy
@@ -130,8 +131,9 @@ def read_file(path: Path, name: str, size_max: int = DOCUMENT_SIZE_MAX) -> str:
         ScenarioError: It cannot be read, is too large, or no text.
     """
     data = read_bytes(path, name, size_max)
+    is_utf16 = data.startswith((BOM_UTF16_LE, BOM_UTF16_BE))  # as PowerShell and Notepad write
     try:
-        return data.decode("utf-8-sig")
+        return data.decode("utf-16" if is_utf16 else "utf-8-sig")
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
         raise ScenarioError(f"{name}:{line}: expected UTF-8 text, found other bytes") from None
@@ -182,6 +184,7 @@ def override(
         raise ScenarioError(f"--set: expected at most {OVERRIDES_MAX}, found {len(given)}")
     for setting in given:
         key, equals, text = setting.partition("=")
+        key, text = formed(key), '","' if text.strip() == "," else text.lstrip("\u00a0")
         place = f"--set {shown(setting)}"
         if not (key and equals):
             raise ScenarioError(f"{place}: expected a path and a value, such as {example}")
@@ -309,7 +312,7 @@ def anchor(document: Document, files: Mapping[YamlPath, tuple[str, ...]], folder
             section: Any = at(document.tree, path[:-1])
             value = section[path[-1]]
             file, name = file_part(value) if isinstance(value, str) else ("", "")
-            if file.endswith(suffixes):
+            if file.lower().endswith(suffixes):
                 base = Path() if document.set_on_command_line(path) else folder
                 found = str(_located(base, file))
                 if value.isprintable() and not found.isprintable():

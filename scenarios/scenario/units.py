@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from decimal import Context, Decimal
 from typing import Final
 
-from tclearn.fl.text import formed
+from tclearn.fl.text import ascii_digits, formed
 
 from ..errors import ScenarioError, shown
 
@@ -198,7 +198,7 @@ def _split(text: str) -> tuple[Decimal | None, str]:
     Raises:
         ScenarioError: A comma may separate decimals or thousands.
     """
-    match = _QUANTITY.fullmatch(formed(text)) if len(text) <= _TEXT_MAX else None
+    match = _QUANTITY.fullmatch(ascii_digits(formed(text))) if len(text) <= _TEXT_MAX else None
     if match is None:
         return None, ""
     digits, unit = match.groups()

@@ -61,7 +61,7 @@ def _by_content(value: Any) -> Any:
     if isinstance(value, (list, tuple)):
         return [_by_content(each) for each in value]
     path, name = file_part(value) if isinstance(value, str) else ("", "")
-    if path.endswith(_SUFFIXES):
+    if path.lower().endswith(_SUFFIXES):
         file = Path(path)
         if file.is_absolute() and is_file(file):
             found = sha256(content(file, FILE_SIZE_MAX))

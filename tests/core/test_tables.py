@@ -329,13 +329,14 @@ def test_the_quick_way_reads_what_the_module_csv_reads(
         FULL.replace("outcome\n", "outcome\n-,-,-,years,10^3 g,-\n"),
         FULL.replace("age,weight,outcome\n", "Measured,,outcome\n,,,age,weight,\n"),
         "patient_id,site,ward,Measured,,Known\n" + FULL.replace("patient_id,site,ward", ",,"),
+        FULL.replace("outcome\n", "outcome\n,,,-,-,-\n"),
         "outcome,1 means died\n" + FULL,
         "".join(f"{n % 7 if n else ''},{line}\n" for n, line in enumerate(lines())),
         "".join(f"{n or 'index'},{line}\n" for n, line in enumerate(lines())),
         "".join(f"{line},{'' if n else 'Unnamed: 6'}\n" for n, line in enumerate(lines())),
         FULL.replace("50.5", "\uff15\uff10\uff0e\uff15"),
     ],
-    ids=range(9),
+    ids=range(10),
 )
 @pytest.mark.parametrize("suffix", [".csv", ".xlsx"])
 def test_layouts_of_spreadsheets(tmp_path, clean, content, suffix):

@@ -108,6 +108,8 @@ def test_the_first_scenario_of_a_table_runs(table: Path, found: dict[str, Any]) 
     assert scenario.data.columns.limits == ("crp",)
     status, out, err = called("run", path, "--out", table.with_name("run"), "--json")
     assert status == 0, err
+    assert "data: 8 rows without 'outcome' are left out" in err
+    assert "data: ward: 'SURGERY', 'Surgery' differ in spelling only" in err
     assert json.loads(out)["replicas"].keys() == set(scenario.hospitals)
     status, out, _ = called("data", "check", path)
     assert status == 0

@@ -9,14 +9,16 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tclearn.scenarios.errors import ScenarioError
+from tclearn.scenarios.scenario.data import read_data
 from tclearn.scenarios.scenario.delay_files import read_delays
+from tclearn.scenarios.scenario.load import load, parse
 from tclearn.scenarios.scenario.network_files import read_graph
 from tclearn.scenarios.scenario.units import parse_bandwidth, parse_duration, parse_fraction
 from tests.product.program import called, one_object
 
 
 @pytest.mark.parametrize(
-    ("parse", "texts", "value"),
+    ("read", "texts", "value"),
     [
         (parse_duration, ["500 \u00b5s", "500\u03bcs", ".5 ms", "0,500 msec", "5e-4 s"], 500),
         (parse_duration, ["1,5 s", " 1.5\u00a0s", "1.5  seconds", "1.500,0 MS"], 1_500_000),
@@ -24,12 +26,12 @@ from tests.product.program import called, one_object
         (parse_bandwidth, ["20 Mbps", "20 Mbit", "20Mb/s", "20000 Kbit/s"], 20_000_000),
     ],
 )
-def test_spellings_of_a_quantity(parse, texts, value):
-    assert {parse(text) for text in texts} == {value}
+def test_spellings_of_a_quantity(read, texts, value):
+    assert {read(text) for text in texts} == {value}
 
 
 @pytest.mark.parametrize(
-    ("parse", "text", "advice"),
+    ("read", "text", "advice"),
     [
         (parse_duration, "2 m", "'min' or 'ms'?"),
         (parse_duration, "500 ns", "known are us, ms"),
@@ -39,9 +41,9 @@ def test_spellings_of_a_quantity(parse, texts, value):
         (parse_fraction, "5", "from 0 to 1"),
     ],
 )
-def test_advice_never_changes_the_size_of_a_quantity(parse, text, advice):
+def test_advice_never_changes_the_size_of_a_quantity(read, text, advice):
     with pytest.raises(ScenarioError, match=re.escape(advice)):
-        parse(text)
+        read(text)
 
 
 @pytest.mark.parametrize(
@@ -99,7 +101,7 @@ def only_link(path):
     return edge.link.latency.value_us, edge.link.loss_ppm, edge.link.bandwidth_bits_per_s
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "cp1252", "utf-16"])
 @pytest.mark.parametrize(
     "attributes",
     [
@@ -151,3 +153,31 @@ def test_a_trust_graph_and_options_typed_by_hand(tmp_path):
         assert "(1): 'Kolin' (did you mean 'koln'?)" in called("quorums", file, *options)[1]
     suggest = ("quorums", "suggest", "--survive", "1", "--organisations")
     assert called(*suggest, "3, 3, 3") == called(*suggest, "3,3,3")
+
+
+def test_a_scenario_from_windows_with_settings_typed_by_hand(tmp_path):
+    (tmp_path / "PING.CSV").write_text("delay\n5", "utf-16")
+    (tmp_path / "x.yaml").write_text(
+        "scenario: x\ndescription: 20\u00a0% fail\ndata: {source: x.Csv, label: y}\n"
+        "network: {latency: {distribution: empirical, file: PING.CSV}}",
+        "utf-16",
+    )
+    for cell, value in (("1.200", 1200), ("1.300", 1300)):  # a changed file is read again
+        (tmp_path / "x.Csv").write_text("x;y\n" + f"{cell};0\n701;1\n" * 10)
+        scenario = load(tmp_path / "x.yaml", ["rounds = 3", "data.decimal=,"])
+        assert (scenario.rounds, read_data(scenario.data).measurements[0, 0]) == (3, value)
+
+
+@pytest.mark.parametrize(
+    ("line", "cause"),
+    [
+        ("rounds = 3", "expected 'key: value', found '='"),
+        ("rounds:\u00a03", "found a no-break space"),
+        ("protocol: {vote_timeout: 1,5 s}", "write a decimal point"),
+        ("data: {source: clinics, label: y}", "unknown data set 'clinics'"),
+        ("data: {source: {a: a.xls}, label: y}", "save it as .csv"),
+    ],
+)
+def test_a_typing_error_is_reported_by_its_cause_alone(line, cause):
+    with pytest.raises(ScenarioError, match=rf"^x.yaml:2: .*{re.escape(cause)}.*\Z"):
+        parse(f"scenario: x\n{line}\nseed: 1\n", "x.yaml")

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from ...errors import ScenarioError
-from ...system.signals import stop_on_signal
+from ...system.signals import say, stop_on_signal
 from ...text.parts import Output, unsure
 from ...text.shell import command_line
 from ...text.words import percent, seconds
@@ -54,6 +54,7 @@ def run(
     """
     from ...runs import running
     from ...runs.words import repeating, without_places
+    from ...scenario.data import data_warnings
     from ...scenario.load import scenario_from
     from ...scenario.source import open_document
     from ...views.run import counterexample, run_output
@@ -70,6 +71,8 @@ def run(
     loaded = scenario_from(document, with_seed(settings, seed))
     running.check_ready(loaded, out)
     warn_of_disjoint_quorums(loaded)
+    for warning in data_warnings(loaded.data):
+        say(warning)
     repeat = repeating(scenario, loaded, settings)
     stored = command_line(without_places(repeat))
     with document.locating(), _round_printer(loaded, quiet=quiet) as progress:
