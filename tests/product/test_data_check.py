@@ -200,7 +200,11 @@ def test_a_scenario_without_the_later_keys_has_the_digest_that_it_had() -> None:
     from tclearn.scenarios.scenario.load import scenario_digest
 
     # As a3abdcc has them.
-    assert scenario_digest(load("quickstart", ["proof=none"])).hex()[:16] == "b5994344f7a2b857"
+    described = "description=Five hospitals learn in turn; one poisons from round 4 and is refused."
+    assert (
+        scenario_digest(load("quickstart", ["proof=none", described])).hex()[:16]
+        == "b5994344f7a2b857"
+    )
 
 
 def test_roles_are_found_in_a_wide_table_with_misleading_names():

@@ -206,8 +206,9 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"time_limit": True}, "time_limit: expected a duration such as '50 ms', found true"),
     ({"time_limit": "0 s"}, "time_limit: expected more than zero"),
     (
-        {"network": {"bandwidth": "10 Mbps"}},
-        "network.bandwidth: expected a unit of bandwidth, found 'Mbps'; did you mean 'Mbit/s'?",
+        {"network": {"bandwidth": "10 MB/s"}},
+        "network.bandwidth: expected a unit of bandwidth, found 'MB/s'; if these are bytes, "
+        "write 80 Mbit/s",
     ),
     ({"network": {"bandwidth": "0 bit/s"}}, "network.bandwidth: expected more than zero"),
     (

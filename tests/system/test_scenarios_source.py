@@ -46,10 +46,10 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         "x.yaml:2: hospitals: expected a count from 1 to 1000, found -3",
     ),
     (
-        "scenario: x\n\n# a comment\ntime_limit: 10 sec\n",
+        "scenario: x\n\n# a comment\ntime_limit: 10 days\n",
         (),
         (
-            "x.yaml:4: time_limit: expected a unit of duration, found 'sec'; "
+            "x.yaml:4: time_limit: expected a unit of duration, found 'days'; "
             "known are us, ms, s, min, h"
         ),
     ),

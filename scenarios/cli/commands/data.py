@@ -9,6 +9,7 @@ import typer
 from tclearn.fl.text import formed
 
 from ...text.parts import Facts, Output
+from ..bar import progress_bar
 from ..command import command, group
 from ..options import ScenarioArgument, SetOption, complete_scenarios
 
@@ -51,14 +52,16 @@ def check(data: DataArgument, overrides: SetOption = None) -> Output:
     from ...scenario.load import scenario_from
     from ...scenario.source import open_document
 
-    if is_data_file(data):
-        result = check_of_file(data, overrides or ())
-    else:
-        document = open_document(data)
-        loaded = scenario_from(document, overrides or ())
-        result = check_of_scenario(loaded)
-        with document.locating():
-            check_data(loaded, lambda _: result.dataset)
+    with progress_bar() as bar:
+        bar.step("reading the data")
+        if is_data_file(data):
+            result = check_of_file(data, overrides or ())
+        else:
+            document = open_document(data)
+            loaded = scenario_from(document, overrides or ())
+            result = check_of_scenario(loaded)
+            with document.locating():
+                check_data(loaded, lambda _: result.dataset)
     return Output(check_parts(result), partial(as_json, result))
 
 
