@@ -207,8 +207,10 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"time_limit": "0 s"}, "time_limit: expected more than zero"),
     (
         {"network": {"bandwidth": "10 MB/s"}},
-        "network.bandwidth: expected a unit of bandwidth, found 'MB/s'; if these are bytes, "
-        "write 80 Mbit/s",
+        (
+            "network.bandwidth: expected a unit of bandwidth, found 'MB/s'; if these are bytes, "
+            "write 80 Mbit/s"
+        ),
     ),
     ({"network": {"bandwidth": "0 bit/s"}}, "network.bandwidth: expected more than zero"),
     (
