@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from importlib import import_module, util
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
-from types import MappingProxyType, ModuleType
+from types import CodeType, MappingProxyType, ModuleType
 from typing import Final
 from warnings import warn_explicit
 
@@ -46,7 +46,8 @@ class Finder:
         if not _exists(new):
             return None
         _warn(name, new)
-        return ModuleSpec(name, _Loader(new))  # type: ignore[arg-type]  # its base is slow to load
+        loader = _Loader(new)
+        return ModuleSpec(name, loader, is_package=loader.is_package)  # type: ignore[arg-type]  # its base is slow to load
 
 
 class _Loader:
@@ -55,6 +56,12 @@ class _Loader:
     def __init__(self, new: str) -> None:
         self._module = import_module(new)
         self._spec = self._module.__spec__
+        self.is_package = hasattr(self._module, "__path__")
+
+    def get_code(self, _: str) -> CodeType:
+        """Return the module's code, for `python -m`."""
+        file = Path(str(self._module.__file__))
+        return compile(file.read_bytes(), file, "exec")
 
     def create_module(self, _: ModuleSpec) -> ModuleType:
         return self._module
@@ -97,11 +104,8 @@ def _exists(module: str) -> bool:
 
 def _warn(name: str, new: str) -> None:
     """Warn where an import is written, and once for it, though its packages are imported first."""
-    between = (
-        "site",
-        __name__,
-        name.partition(".")[0],
-    )  # the installed line, we, a checkout's package
+    # Frames of the `.pth` line, of this module and of a checkout's package are not the importer.
+    between = ("site", __name__, name.partition(".")[0])
     frame, asked = sys._getframe(2), name
     while frame.f_back is not None and (
         "importlib" in frame.f_code.co_filename or frame.f_globals["__name__"] in between
