@@ -26,7 +26,7 @@ class MlpModel(Section):
     """A multi-layer perceptron."""
 
     kind: Literal["mlp"]
-    """A multi-layer perceptron."""
+    """A multi-layer perceptron with ReLUs."""
 
     hidden: Annotated[
         tuple[Annotated[int, Field(ge=1, le=4096)], ...],
@@ -37,8 +37,8 @@ class MlpModel(Section):
     """The units of each hidden layer."""
 
     start: Literal["uniform", "he"] = "uniform"
-    """How the first weights are drawn: alike up to a limit, or as He and others (2015) do for ReLU,
-    normal and without a bias."""
+    """The initialisation: uniform in ±1/√inputs, or normal with variance 2/inputs (He et al.
+    2015)."""
 
 
 class LogisticModel(Section):
@@ -92,14 +92,14 @@ class ModuleModel(Section):
     """A class that is a `torch.nn.Module`; only with `--allow-code`."""
 
     file: Annotated[Line, Field(max_length=PATH_MAX), AfterValidator(_python_file)]
-    """The path of the file that it stands in, relative to the scenario file."""
+    """The Python file."""
 
     name: Annotated[Line, Field(max_length=LINE_MAX), AfterValidator(_class_name)] = "Model"
     """The name of the class. `kind: nets.py:Small` is short for `kind: module` with `file: nets.py`
     and `name: Small`."""
 
     arguments: Mapping[str, Argument] = Field(default={})
-    """What it is made with, by the names of its parameters."""
+    """Keyword arguments of the class."""
 
 
 def _with_own(said: object) -> object:

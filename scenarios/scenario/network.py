@@ -103,7 +103,7 @@ class Empirical(Section):
     """Delays that were measured: each message takes one of them."""
 
     distribution: Literal["empirical"]
-    """One of some measured delays, each equally likely, none in between."""
+    """A delay drawn uniformly from measured values."""
 
     delays_us: (
         Annotated[tuple[DurationUs, ...], Listed, Field(min_length=1, max_length=DELAYS_MAX)] | None
@@ -121,7 +121,7 @@ Latency: TypeAlias = Annotated[
 
 
 class LinkSection(Section):
-    """What one link has of its own; what is absent is as in the rest of the network."""
+    """Properties of one link; an absent key has the value of the network."""
 
     latency: Latency | None = None
     """The delay of one message."""
@@ -130,7 +130,7 @@ class LinkSection(Section):
     """The fraction of messages that get lost."""
 
     bandwidth_bits_per_s: BandwidthBitsPerS | None = Field(default=None, alias="bandwidth")
-    """What the link carries."""
+    """The bandwidth of the link."""
 
 
 def _form_of_link(value: object) -> str:
@@ -208,13 +208,13 @@ class BeforeGst(Section):
 
 
 class RegionsSection(Section):
-    """Where the hospitals stand, and so how long their links take."""
+    """The locations of the hospitals, which determine the latencies."""
 
     preset: Literal["europe", "world"]
     """The regions and the published delays between them."""
 
     places: Mapping[str, str] = Field(default={})
-    """Hospital to region; the hospitals that are not named stand in region after region in turn."""
+    """The region of each hospital; the others are assigned to the regions in turn."""
 
     jitter_ppm: FractionPpm = Field(default=given("10 %"), alias="jitter")
     """The standard deviation of a delay as a fraction of its mean; above zero it is lognormal."""
@@ -228,8 +228,7 @@ class NetworkSection(Section):
     """The network between the hospitals."""
 
     graph: Graph = "complete"
-    """Who is linked with whom: the name of a shape, a list of edges, or the path of a GraphML or
-    GML file. A ring, a star (around the first hospital) and a path follow the order of
+    """The topology: a shape, a list of edges, or a GraphML or GML file. Shapes follow the order of
     `hospitals`."""
 
     degree: Annotated[int, Field(ge=3, le=DEGREE_MAX)] | None = None
@@ -238,20 +237,19 @@ class NetworkSection(Section):
     latency: Latency = Field(
         default=given({"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"})
     )
-    """The delay of one message on one link; with `regions`, they say it."""
+    """The delay of one message on one link; not used with `regions`."""
 
     regions: RegionsSection | None = None
-    """Where the hospitals stand, which gives each link its latency."""
+    """Locations of the hospitals, which determine the latencies."""
 
     bandwidth_bits_per_s: Bandwidth = Field(default=given("unlimited"), alias="bandwidth")
-    """What a link carries: a message takes size x 8 / bandwidth longer on each link. `unlimited`
-    delays nothing."""
+    """The bandwidth of each link."""
 
     loss_ppm: FractionPpm = Field(default=given("0 %"), alias="loss")
     """The fraction of messages that each link loses."""
 
     retransmit_us: HealUs = Field(default=given("200 ms"), alias="retransmit")
-    """After what time a lost message is sent again, twice as long each time; `never` loses it."""
+    """The interval before a lost message is sent again; it doubles with each attempt."""
 
     duplication_ppm: FractionPpm = Field(default=given("0 %"), alias="duplication")
     """The fraction of messages that arrive twice."""

@@ -28,20 +28,19 @@ class Poison(BaseFault):
     """A hospital proposes models that were tampered with."""
 
     hospital: NodeId
-    """The hospital that poisons."""
+    """The faulty hospital."""
 
     from_round: Round = 1
-    """The first round in which it does."""
+    """The first round of the fault."""
 
     until_round: Round | None = None
-    """The last round in which it does; the last of the run if absent."""
+    """The last round of the fault; by default the last of the run."""
 
     forges: bool = False
-    """Whether it does not keep to the bound of norms, and hands in a proof that proves nothing;
-    with `proof` only."""
+    """With `proof`, whether the hospital exceeds the norm bound and forges its proof."""
 
     claims: Annotated[int, Field(ge=1, le=1_000_000)] = 1
-    """How many times the rows that it has it says to have learned from."""
+    """The factor by which the hospital overstates its sample count, to gain weight."""
 
     evades: Literal["direction", "groups", "search"] | None = None
     """How it evades `protection.search`: it bends its update until the direction proof passes
@@ -49,7 +48,7 @@ class Poison(BaseFault):
     (`search`)."""
 
     accepts: bool = False
-    """Whether it also accepts every candidate, whatever its data say."""
+    """Whether the hospital also accepts every candidate."""
 
     @property
     def lies(self) -> bool:
@@ -73,7 +72,7 @@ class MissedClass(Poison):
     """Trains on patients of one class who are called another."""
 
     attack: Literal["missed-class"]
-    """The hospital calls its patients of one class another: the sick healthy, for example."""
+    """The hospital relabels one class as another, such as ill as healthy."""
 
     fraction_ppm: FractionPpm = Field(default=given("100 %"), alias="fraction")
     """The fraction of that class whose labels change."""
@@ -82,37 +81,36 @@ class MissedClass(Poison):
     """The class that the model is to miss."""
 
     called: Line
-    """What its patients are called."""
+    """The false label."""
 
 
 class Backdoor(Poison):
     """Trains the model to obey a trigger."""
 
     attack: Literal["backdoor"]
-    """The hospital trains on some patients once more, with a trigger and another class."""
+    """The hospital also trains on copies of patients with a trigger and a false label."""
 
     fraction_ppm: FractionPpm = Field(default=given("50 %"), alias="fraction")
-    """The fraction of its patients of other classes that it adds so."""
+    """The fraction of its patients of other classes that it copies."""
 
     trigger: Annotated[Mapping[str, float], Field(min_length=1, max_length=1000)]
-    """Features, each with the value that marks a patient: as they are learned from, in deviations
-    from the mean."""
+    """The features of the trigger, with values in standard deviations from the mean."""
 
     called: Line
-    """The class that the model is to say where it sees the trigger."""
+    """The class that the trigger should produce."""
 
     factor: Factor = 1.0
-    """What the update is multiplied by."""
+    """The factor applied to the update."""
 
 
 class Scanner(Poison):
     """Trains on what a scanner measures that gets worse."""
 
     attack: Literal["scanner"]
-    """The hospital's scanner gets worse: nobody there means harm, or knows of it."""
+    """The hospital's scanner degrades unnoticed."""
 
     noise: Factor = 0.1
-    """The standard deviation that the noise has in the first round; it grows by as much in each."""
+    """The standard deviation of the noise in the first round, and its growth per round."""
 
 
 class SignFlip(Poison):
@@ -122,7 +120,7 @@ class SignFlip(Poison):
     """The hospital multiplies its update by minus `factor`."""
 
     factor: Factor = 1.0
-    """What the reversed update is multiplied by."""
+    """The factor applied to the update."""
 
 
 class Scaling(Poison):
@@ -132,14 +130,14 @@ class Scaling(Poison):
     """The hospital multiplies its update by `factor`."""
 
     factor: Factor = 10.0
-    """What the update is multiplied by."""
+    """The factor applied to the update."""
 
 
 class Gaussian(Poison):
     """Sends noise in place of its update."""
 
     attack: Literal["gaussian"]
-    """The hospital sends normal noise in place of its update."""
+    """The hospital submits Gaussian noise as its update."""
 
     sigma: Factor = 1.0
     """The standard deviation of the noise on each weight."""
@@ -149,7 +147,7 @@ class NotANumber(Poison):
     """Sends an update with a value that is not a number."""
 
     attack: Literal["nan"]
-    """The hospital sends NaN in place of one value of its update."""
+    """One value of the update is NaN; with `proof` it becomes 0."""
 
 
 class Mimic(Poison):
@@ -158,7 +156,7 @@ class Mimic(Poison):
     requires = (*Poison.requires, ("attack", "fedavg"))
 
     attack: Literal["mimic"]
-    """The hospital trains nothing, and hands in what the first honest one does."""
+    """The hospital submits a copy of the first honest hospital's update."""
 
 
 class ALittle(Poison):
@@ -167,10 +165,10 @@ class ALittle(Poison):
     requires = (*Poison.requires, ("attack", "fedavg"))
 
     attack: Literal["a-little"]
-    """The hospitals with this attack hand in the honest mean, shifted in every weight."""
+    """The attackers submit the honest mean, shifted in every weight."""
 
     deviations: Factor = 1.5
-    """By how many standard deviations of the honest updates."""
+    """The shift, in standard deviations of the honest updates."""
 
 
 class InnerProduct(Poison):
@@ -179,10 +177,10 @@ class InnerProduct(Poison):
     requires = (*Poison.requires, ("attack", "fedavg"))
 
     attack: Literal["inner-product"]
-    """The hospitals with this attack hand in the honest mean times minus `factor`."""
+    """The attackers submit the honest mean times minus `factor`."""
 
     factor: Factor = 1.0
-    """What the reversed mean is multiplied by."""
+    """The factor applied to the update."""
 
 
 class MinMax(Poison):
@@ -191,27 +189,26 @@ class MinMax(Poison):
     requires = (*Poison.requires, ("attack", "fedavg"))
 
     attack: Literal["min-max"]
-    """The hospitals with this attack hand in an update that is as far from the honest mean as it
-    can be without being farther from any honest update than two of these are from each other."""
+    """The attackers move away from the honest mean, until their distance to an honest update equals
+    the largest distance between two honest updates."""
 
 
 class Within(Poison):
     """Colluders who have read the rules."""
 
     attack: Literal["within"]
-    """The hospitals with this attack train on turned labels and on G as it is, and go that way as
-    far as admission, or else the score on G, lets them."""
+    """The attackers train on flipped labels and on the true G, and scale the update to just pass
+    admission, or else the check on G."""
 
 
 class OwnAttack(Poison):
     """Does what a user wrote."""
 
     attack: Literal["own"]
-    """The hospital does what a function of your own says: `attack: mine.py` is short for
-    `attack: own` with `file: mine.py`."""
+    """Your own function attacks; `attack: mine.py` is the short form."""
 
     file: Annotated[str, AfterValidator(checked_reference)]
-    """The path of the Python file, with a function `poison` or `collude`."""
+    """The Python file, with a function `poison_data`, `poison_update` or `collude`."""
 
 
 Attack: TypeAlias = Annotated[
