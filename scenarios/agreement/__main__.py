@@ -6,11 +6,11 @@ python -m tclearn.scenarios.agreement TRIAL [--trace]
 import argparse
 import sys
 
-from ..errors import ScenarioError, SimulationError
-from ..runtime.findings import Status
-from .minimise import trace_lines
-from .run import run_trial
-from .text import from_text
+from tclearn.scenarios.agreement.minimise import trace_lines
+from tclearn.scenarios.agreement.run import run_trial
+from tclearn.scenarios.agreement.text import from_text
+from tclearn.scenarios.errors import ScenarioError, SimulationError
+from tclearn.scenarios.runtime.findings import Status
 
 
 def main() -> int:
