@@ -85,6 +85,7 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "network-loss",
         "proof-cost",
         "price-of-secrecy",
+        "tclearn-levels",
     ),
     "Attacks and defences": (
         "honest-majority",

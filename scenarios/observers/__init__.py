@@ -1,3 +1,3 @@
 """Who sees what in a run: its traffic as bytes, opened with the keys that each observer holds."""
 
-__all__ = ["matrix", "years"]
+__all__ = ["matrix", "members", "years"]

@@ -3,6 +3,7 @@
 __all__ = [
     "axes",
     "calibration",
+    "cell",
     "coordinate",
     "errors",
     "family",

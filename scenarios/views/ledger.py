@@ -38,7 +38,9 @@ _NOT_CHECKED = "the records before it, and so whether it was its proposer's turn
 
 def log_output(replica: Path) -> Output:
     """Show the history of a replica, one block per line."""
-    blocks = [_row(entry) | {"proof": _proven(entry)} for entry in entries(replica)]
+    blocks: list[dict[str, Any]] = [
+        _row(entry) | {"proof": _proven(entry)} for entry in entries(replica)
+    ]
     rows = [
         (
             str(row["height"]),

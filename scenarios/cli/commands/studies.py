@@ -112,7 +112,17 @@ def study(
             return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
     status = 3 if not results.decided else 0 if results.as_expected else 1
     data = {**results.summary, "study_dir": str(results.path)}
-    return Output(() if quiet else results.parts(), data, status)
+    parts = list(results.parts())
+    if planned.study.appendix is not None:
+        from ...articles.appendix import Measurements
+        from ...views.appendix import appendix_output
+
+        with progress_bar(hidden=quiet) as bar:
+            saved = Measurements(results.path, bar.step)
+            appendix = appendix_output(planned.study.appendix, planned, saved)
+        parts += appendix.parts
+        data["appendix"] = appendix.data
+    return Output(() if quiet else parts, data, status)
 
 
 @command(commands, "calibrate quickstart --runs 50 --out quickstart.verdicts.yaml", runs_code=True)

@@ -22,7 +22,7 @@ model: {kind: mlp, hidden: [128, 64], start: he}
 
 training: {scheme: fedavg, epochs: 3, batch_size: 32, learning_rate: 0.01}
 
-proof: {norm_bound: 5.0}
+proof: {norm_bound: 5.0, rounding: unbiased}  # rounding toward zero would shrink the updates of so large a model
 
 protection: {transport: hybrid, aggregation: he-threshold, trust: B}
 

@@ -22,7 +22,7 @@ training: {scheme: fedavg, epochs: 3, batch_size: 32, learning_rate: 0.01}
 
 proof: {norm_bound: 5.0}
 
-protection: {transport: hybrid, aggregation: masking, trust: C}
+protection: {transport: hybrid, aggregation: masking, trust: C, search: {}}
 
 signature: ML-DSA-65
 

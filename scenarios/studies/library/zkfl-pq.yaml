@@ -29,6 +29,9 @@ question: {kind: mean, of: test_score}
 replications: 20
 batch: 1
 
+# After the cells: the paper's tables next to ours, and its own protocol under stronger attackers.
+appendix: {kind: zkfl-pq}
+
 expect:
   - {where: {protocol: standard}, of: test_score, at_most: 60 %}
   - {where: {protocol: ours}, of: test_score, at_least: 95 %}
