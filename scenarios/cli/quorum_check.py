@@ -8,6 +8,7 @@ from tclearn.crypto.keys.identity import natural
 from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
 from ..system.signals import say
+from ..text.words import first_of
 
 PATIENCE_S = 2.0
 """How long a run waits for the answer; without one it begins."""
@@ -28,15 +29,9 @@ def warn_of_disjoint_quorums(scenario: Scenario) -> None:
     except UndecidedError:
         return
     if found is not None:
-        first, second = (_names(side) for side in found)
+        first, second = (f"{{{first_of(sorted(side, key=natural), _NAMES_MAX)}}}" for side in found)
         say(
             f"warning: {first} and {second} are two quorums without a common hospital: they can "
             "decide apart without a lie\n"
             "see tclearn quorums, or expect: {agreement: violated}"
         )
-
-
-def _names(nodes: frozenset[str]) -> str:
-    named = sorted(nodes, key=natural)
-    more = f" and {len(named) - _NAMES_MAX} more" if len(named) > _NAMES_MAX else ""
-    return "{" + ", ".join(named[:_NAMES_MAX]) + more + "}"

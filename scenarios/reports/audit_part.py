@@ -6,8 +6,9 @@ from pathlib import Path
 from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.subject import subject_of
 
+from ..text.parts import Span, Table
+from ..text.shell import shell_word
 from .audit_report import Place, checked, convicted, coverage, found
-from .chart import Cell, Table
 from .page_parts import Part, Section
 
 
@@ -19,21 +20,19 @@ def audit_section(run: Path, report: AuditReport) -> Section:
         f"An audit ran before this page was written: {'; '.join(checked(report))}. The page itself "
         "proves nothing. To repeat the audit on the files of the run:",
         tuple(_parts(report, Place(subject_of(run), run))),
-        f"tclearn audit {run}",
+        f"tclearn audit {shell_word(str(run))}",
     )
 
 
 def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
     head, *rows = coverage(report)
-    charges = tuple(
-        (Cell(said), Cell(check, code=True)) for said, check in convicted(report, place)
-    )
+    charges = tuple((said, Span(check, code=True)) for said, check in convicted(report, place))
     if charges:
-        yield Table("convicted", "Convicted", "", ("hospital and rule", "evidence"), charges)
-    findings = tuple((Cell(each),) for each in found(report, place))
+        yield Table(("hospital and rule", "evidence"), charges, key="convicted", title="Convicted")
+    findings = tuple((each,) for each in found(report, place))
     if findings:
-        yield Table("findings", "Findings", "", ("",), findings)
-    yield Table("coverage", "Replicas", "", head, tuple(tuple(map(Cell, row)) for row in rows))
+        yield Table(("",), findings, key="findings", title="Findings")
+    yield Table(head, rows, key="coverage", title="Replicas")
     if report.not_ruled_out:
-        rows_open = tuple((Cell(each),) for each in report.not_ruled_out)
-        yield Table("open", "Not ruled out by this audit", "", ("",), rows_open)
+        rows_open = tuple((each,) for each in report.not_ruled_out)
+        yield Table(("",), rows_open, key="open", title="Not ruled out by this audit")

@@ -4,8 +4,7 @@ The content is made once, as sections of plain text; the terminal, Markdown and 
 they write it. The page is one file without scripts, and loads nothing.
 """
 
-import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from importlib.resources import files
 from pathlib import Path
@@ -21,12 +20,13 @@ from tclearn.ledger.storage.segments import segment_path
 
 from ..runs.norm_proofs import rule_words
 from ..system.files import check_new, check_page, write_new, write_page
+from ..text import markup
+from ..text.markdown import markdown as markdown_block
 from ..text.markup import PAGE_BEGINNING, Markup, join, tag
+from ..text.parts import Part, Span, Table
 from ..text.shell import command_line, shell_word
-from ..text.words import plural
+from ..text.words import first_of, or_dash, plural, short_digest
 
-DIGEST_CHARACTERS: Final = 16
-"""Characters of a digest that tables show."""
 _NAMES_MAX: Final = 5
 """Files that are no part of a ledger that a report names; ``--json`` has all."""
 GROUPS_MAX: Final = 100
@@ -107,10 +107,10 @@ def coverage(report: AuditReport) -> Rows:
         (
             each.node,
             each.judgement.value,
-            _number(each.height),
-            "-" if each.chain_head is None else each.chain_head[:DIGEST_CHARACTERS],
+            or_dash(each.height),
+            short_digest(each.chain_head),
             str(each.size),
-            *(_number(covered_of(each.covered)) for covered_of in asked.values()),
+            *(or_dash(covered_of(each.covered)) for covered_of in asked.values()),
         )
         for each in report.replicas
     ]
@@ -139,8 +139,7 @@ def passed_over(report: AuditReport) -> Iterator[str]:
     """What lies in the ledger's folders and is no part of it, in a sentence."""
     names = report.passed_over
     if names:
-        more = f" and {len(names) - _NAMES_MAX} more" if len(names) > _NAMES_MAX else ""
-        yield f"ignored (not part of a ledger): {', '.join(names[:_NAMES_MAX])}{more}"
+        yield f"not read, for no ledger has such files: {first_of(names, _NAMES_MAX)}"
 
 
 def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
@@ -178,69 +177,33 @@ def _group(group: FindingGroup, place: Place) -> str:
     return f"{first.code}{times} in {where}: expected {first.expected}, found {first.found}{blame}"
 
 
-def _number(number: int | None) -> str:
-    return "-" if number is None else str(number)
-
-
-@dataclass(frozen=True, slots=True)
-class _Section:
-    """A part of the report."""
-
-    title: str
-    lines: tuple[str, ...] = ()
-    """Sentences."""
-    table: Rows = ()
-    """The names of the columns, then the rows."""
-    items: tuple[str, ...] = ()
-    """A list."""
-    commands: tuple[tuple[str, str], ...] = ()
-    """Sentences, each with a command."""
-
-
-def _sections(report: AuditReport, place: Place) -> Iterator[_Section]:
-    charged = tuple(convicted(report, place))
-    nobody = "The audited files convict no hospital."
-    yield _Section("Convicted", () if charged else (nobody,), commands=charged)
+def _sections(report: AuditReport, place: Place) -> Iterator[tuple[str, Sequence[Part]]]:
+    faulty: list[Part] = []
+    for sentence, command in convicted(report, place):
+        faulty += [sentence, Span(command, code=True)]
+    yield "Faulty hospitals", faulty or ["The audited signatures prove no hospital faulty."]
     levels = ", ".join(words for level, words in _LEVELS.items() if level <= report.level)
-    yield _Section(
-        "What was checked", (f"{levels}.", *checked(report), *passed_over(report)), coverage(report)
-    )
-    findings = tuple(found(report, place))
-    yield _Section("What was found", () if findings else ("Nothing.",), items=findings)
-    yield _Section("Not ruled out by this audit", items=report.not_ruled_out)
+    head, *rows = coverage(report)
+    yield "Checks", [f"{levels}.", *checked(report), *passed_over(report), Table(head, rows)]
+    yield "Findings", [_list(tuple(found(report, place)))]
+    yield "Not ruled out", [_list(report.not_ruled_out)]
     again = command_line(["tclearn", "audit", str(place.path), "--level", report.level.name])
-    yield _Section("To check this again", commands=(("The same audit:", again),))
+    yield "Repeating this audit", [Span(again, code=True)]
+
+
+def _list(items: Sequence[str]) -> Part:
+    return Table([""], [[item] for item in items]) if items else "None."
 
 
 def markdown(report: AuditReport, place: Place) -> str:
     """The report as Markdown."""
     lines = [
-        f"# Audit of {_plain(str(place.path))}",
+        f"# Audit of {markdown_block(str(place.path))}",
         f"**{report.judgement.value}**: {MEANINGS[report.judgement]}",
     ]
-    for section in _sections(report, place):
-        lines += [f"## {section.title}", *map(_plain, section.lines)]
-        if section.table:
-            head, *rows = section.table
-            lines.append("\n".join(map(_row, (head, ("---",) * len(head), *rows))))
-        if section.items:
-            lines.append("\n".join(f"- {_plain(each)}" for each in section.items))
-        for words, command in section.commands:
-            lines += [_plain(words), f"```console\n$ {_line(command)}\n```"]
+    for title, parts in _sections(report, place):
+        lines += [f"## {title}", *map(markdown_block, parts)]
     return "\n\n".join(lines) + "\n"
-
-
-def _row(cells: tuple[str, ...]) -> str:
-    return f"| {' | '.join(each if each == '---' else _plain(each) for each in cells)} |"
-
-
-def _plain(text: str) -> str:
-    """A text of others: nothing in it is markup."""
-    return re.sub(r"([\\`*_\[\]<>|#])", r"\\\1", _line(text))
-
-
-def _line(text: str) -> str:
-    return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
 
 
 def html(report: AuditReport, place: Place) -> str:
@@ -270,24 +233,9 @@ def html(report: AuditReport, place: Place) -> str:
     return f"{PAGE_BEGINNING}{head}</head>{body}</html>\n"
 
 
-def _html_section(section: _Section) -> Markup:
-    head, *rows = section.table or ((),)
-    table = tag(
-        "table",
-        tag("tr", *(tag("th", each) for each in head)),
-        *(tag("tr", *(tag("td", each) for each in row)) for row in rows),
-    )
-    return tag(
-        "section",
-        tag("h2", section.title),
-        *(tag("p", each) for each in section.lines),
-        tag("div", table, class_="wide") if section.table else None,
-        tag("ul", *(tag("li", each) for each in section.items)) if section.items else None,
-        *(
-            join(tag("p", words), tag("p", tag("code", command)))
-            for words, command in section.commands
-        ),
-    )
+def _html_section(section: tuple[str, Sequence[Part]]) -> Markup:
+    title, parts = section
+    return tag("section", tag("h2", title), *map(markup.html, parts))
 
 
 def check_report_file(path: Path) -> None:

@@ -13,9 +13,8 @@ from tclearn.ledger.format.notice import Action, EvidenceNotice, MembershipNotic
 from tclearn.ledger.storage.frames import TornTail
 from tclearn.ledger.storage.segments import read_records
 
-from ..text.parts import Role
+from ..text.parts import Role, Span, Table, Text
 from ..text.words import plural, seconds, size
-from .chart import Cell, Table
 
 ROWS_MAX: Final = 1000
 """The most blocks that a page lists: the newest."""
@@ -96,20 +95,24 @@ def blocks_table(replica: Replica) -> Table:
         about += f" {plural(left_out, 'older block')} left out; tclearn ledger log lists all."
     columns = ("height", "record", "proposer", "for", "against", "simulated time", "size", "hash")
     return Table(
-        "blocks", "", about, columns, tuple(map(_row, shown)), filtered=len(replica.blocks) > 12
+        columns,
+        tuple(map(_row, shown)),
+        key="blocks",
+        about=about,
+        filtered=len(replica.blocks) > 12,
     )
 
 
-def _row(read: Read) -> tuple[Cell, ...]:
+def _row(read: Read) -> tuple[Text, ...]:
     core, verdicts = read.block.core, read.block.seal.verdicts
     accepting = sum(each.accept for each in verdicts)
     return (
-        Cell(str(core.height), number=True),
-        Cell(core.type.value, _ROLES.get(core.type)),
-        Cell(core.proposer or "-"),
-        Cell(str(accepting) if verdicts else "-", number=True),
-        Cell(str(len(verdicts) - accepting) if verdicts else "-", number=True),
-        Cell(seconds(core.time_us), number=True),
-        Cell(size(read.size_bytes), number=True),
-        Cell(read.core_hash.hex()[:16], code=True),
+        Span(str(core.height), number=True),
+        Span(core.type.value, _ROLES.get(core.type)),
+        core.proposer or "-",
+        Span(str(accepting) if verdicts else "-", number=True),
+        Span(str(len(verdicts) - accepting) if verdicts else "-", number=True),
+        Span(seconds(core.time_us), number=True),
+        Span(size(read.size_bytes), number=True),
+        Span(read.core_hash.hex()[:16], code=True),
     )

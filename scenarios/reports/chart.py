@@ -197,35 +197,3 @@ class Graph:
 
 Chart: TypeAlias = LineChart | BarChart | HeatMap | Graph
 """What can be drawn."""
-
-
-@dataclass(frozen=True, slots=True)
-class Cell:
-    """One cell of a table."""
-
-    text: str
-    """What it says."""
-    role: Role | None = None
-    """Its colour; that of all text if None."""
-    number: bool = False
-    """Whether it stands to the right, as numbers do."""
-    code: bool = False
-    """Whether it is a digest or a command."""
-
-
-@dataclass(frozen=True, slots=True)
-class Table:
-    """Rows of text."""
-
-    key: str
-    """Names its place in the page; stable."""
-    title: str
-    """What it shows, in a few words."""
-    about: str
-    """What else there is to say."""
-    columns: tuple[str, ...]
-    """Heads of the columns."""
-    rows: tuple[tuple[Cell, ...], ...]
-    """One cell for each column."""
-    filtered: bool = False
-    """Whether the page offers a field to filter its rows by."""

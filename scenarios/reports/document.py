@@ -11,9 +11,10 @@ from hashlib import sha256
 from importlib.resources import files
 from typing import Any, Final
 
-from ..text.markup import PAGE_BEGINNING, Markup, join, tag
+from ..text.markup import PAGE_BEGINNING, Markup, html, join, tag
+from ..text.parts import Table
 from .animation import AnimationPart
-from .chart import BarChart, Cell, Chart, Graph, HeatMap, LineChart, Table
+from .chart import BarChart, Chart, Graph, HeatMap, LineChart
 from .drawing import svg
 from .page_parts import Absent, Choice, Page, Part, Section, Verdict
 from .palette import KINDS, PALETTE
@@ -25,8 +26,6 @@ HALF_PX, WIDE_PX, PHONE_PX = 500, 1040, 336
 """Widths of a chart that shares its row, of one that does not, and of both on a phone."""
 HALF_PLACES_MAX: Final = 24
 """A chart with more columns has a row of its own."""
-WORDY_MIN: Final = 48
-"""A table with more characters than this in a cell is laid out as cards on a phone."""
 _SIGNS: Final = {"good": "✓", "bad": "✕", "unsure": "?"}
 
 
@@ -221,46 +220,14 @@ def _choice(choice: Choice) -> Markup:
 
 
 def _table(table: Table) -> Markup:
-    if len(table.columns) == 1:
-        items = (tag("li", row[0].text) for row in table.rows)
-        return tag("div", tag("h3", table.title), tag("ul", *items))
-    numbers = [cell.number for cell in table.rows[0]] if table.rows else []
-    heads = (
-        tag("th", text, scope="col", class_="number" if number else None)
-        for text, number in zip(table.columns, numbers or [False] * len(table.columns), strict=True)
-    )
-    field = tag(
-        "label",
-        "Filter ",
-        tag("input", type="search", data_filters=f"table-{table.key}", placeholder="words"),
-    )
-    wordy = any(len(cell.text) > WORDY_MIN for row in table.rows for cell in row)
+    field = tag("input", type="search", data_filters=f"table-{table.key}", placeholder="words")
     return tag(
         "div",
         tag("h3", table.title) if table.title else None,
         tag("p", table.about, class_="quiet") if table.about else None,
-        tag("div", field, class_="controls") if table.filtered else None,
-        tag(
-            "div",
-            tag(
-                "table",
-                tag("thead", tag("tr", *heads)),
-                tag("tbody", *(tag("tr", *map(_cell, row, table.columns)) for row in table.rows)),
-                id=f"table-{table.key}",
-                class_="wordy" if wordy else None,
-            ),
-            class_="wide",
-        ),
+        tag("div", tag("label", "Filter ", field), class_="controls") if table.filtered else None,
+        html(table),
     )
-
-
-def _cell(cell: Cell, column: str) -> Markup:
-    lines = cell.text.split("\n")
-    parts = [part for line in lines for part in (tag("br"), line)][1:]
-    classes = [f"role-{cell.role}"] if cell.role else []
-    classes += ["number"] if cell.number else []
-    inside = tag("code", *parts) if cell.code else join(*parts)
-    return tag("td", inside, class_=" ".join(classes) or None, data_label=column)
 
 
 def _player(part: AnimationPart) -> Markup:

@@ -3,8 +3,9 @@
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
+from ..text.parts import Table
 from .animation import AnimationPart
-from .chart import Chart, Table
+from .chart import Chart
 from .trust_player import TrustPart
 
 

@@ -10,22 +10,20 @@ from tclearn.ledger.errors import LedgerError
 
 from ..adversaries import expanded
 from ..errors import SimulationError
-from ..runs.defences import defence_rows
-from ..runs.dosing import dosing_rows
 from ..runs.errors import ReportError
-from ..runs.norm_proofs import proof_rows
 from ..runs.results import RunResult
-from ..runs.summary import FAILED, RUNNING, Summary
-from ..runs.words import cheat_rows, privacy_words, secrecy_limit
+from ..runs.summary import FAILED, RUNNING
+from ..runs.words import measured as measurements
+from ..runs.words import secrecy_limit
 from ..runtime.findings import Ending
 from ..scenario.scenario import Scenario
-from ..text.parts import Role
-from ..text.words import percent, plural, seconds
+from ..text.parts import Role, Span, Table
+from ..text.shell import shell_word
+from ..text.words import plural
 from .animation import AnimationPart, gather
 from .audit_part import audit_section
 from .audit_report import MEANINGS
 from .blocks import Replica, blocks_table, read_replica
-from .chart import Cell, Table
 from .measured import Measured, measure
 from .page_parts import Absent, Page, Part, Section, Verdict
 from .run_charts import judgement_charts, learning_charts, traffic_charts
@@ -164,7 +162,7 @@ def _ledger(run: RunResult, replica: Replica | None) -> Section:
             if replica is None
             else blocks_table(replica),
         ),
-        f"tclearn ledger log {run.path}",
+        f"tclearn ledger log {shell_word(str(run.path))}",
     )
 
 
@@ -237,16 +235,16 @@ def _invariants(run: RunResult) -> Part:
         words, role = MARKS.get(each.verdict, (each.verdict, None))
         rows.append(
             (
-                Cell(name),
-                Cell(words, role),
-                Cell(each.expected, None if each.as_expected else "rejected"),
-                Cell(each.reason),
+                name,
+                Span(words, role),
+                Span(each.expected, None if each.as_expected else "rejected"),
+                each.reason,
             )
         )
     if not rows:
         return Absent("The invariants", f"the run is {run.status}: they are told when it stops")
     columns = ("invariant", "verdict", "expected", "why")
-    return Table("invariants", "", "", columns, tuple(rows))
+    return Table(columns, tuple(rows), key="invariants")
 
 
 def _run_facts(run: RunResult, charged: Sequence[Charge]) -> Iterator[tuple[str, str]]:
@@ -255,37 +253,9 @@ def _run_facts(run: RunResult, charged: Sequence[Charge]) -> Iterator[tuple[str,
     yield "convicted", ", ".join(names) or "nobody"
     if facts.quarantined_honest:
         yield "quarantined without evidence", ", ".join(facts.quarantined_honest)
-    if facts.accepted is not None:
-        yield "models", f"{facts.accepted} accepted, {facts.rejected} rejected"
-    if facts.global_score is not None:
-        first, final = facts.global_score.first, facts.global_score.final
-        yield "score on G", f"{percent(first)} → {percent(final)}"
-    yield from _on_test(facts)
-    yield from dosing_rows(facts.dosing) if facts.dosing else ()
-    if facts.screening is not None and facts.screening.diagnoses is not None:
-        yield from facts.screening.diagnoses.rows()
-    yield from proof_rows(facts.proofs) if facts.proofs else ()
-    yield from cheat_rows(facts.cheats) if facts.cheats else ()
-    if facts.simulated_us is not None:
-        yield "simulated time", seconds(facts.simulated_us)
+    yield from measurements(facts)
     if run.status in frozenset(Ending) and facts.reason:
         yield "stopped", facts.reason
-
-
-def _on_test(facts: Summary) -> Iterator[tuple[str, str]]:
-    """What the model does on T, beside what training without a coalition gives."""
-    score, recalls = facts.test_score, facts.test_recalls
-    if score and recalls:
-        classes = ", ".join(f"{name} {percent(each)}" for name, each in recalls.items())
-        yield "score on T", f"{percent(score.get('coalition'))} ({classes})"
-        others = [percent(score.get(name)) for name in ("global", "local", "pooled")]
-        alone = f"G alone {others[0]}, each hospital {others[1]}"
-        yield "without a coalition", f"{alone}, all data pooled {others[2]}"
-    yield from defence_rows(facts.bounds, facts.search)
-    if facts.privacy is not None:
-        yield "privacy", privacy_words(facts.privacy)
-    if facts.trigger_success is not None:
-        yield "backdoor", f"obeyed by {percent(facts.trigger_success)} on T"
 
 
 def _rule(scenario: Scenario) -> str:

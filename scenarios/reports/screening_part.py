@@ -6,7 +6,8 @@ from typing import Final
 
 from ..runs.results import RunResult
 from ..screening.result import Screening
-from .chart import Cell, Table
+from ..text.parts import Table
+from ..text.shell import shell_word
 from .page_parts import Absent, Part, Section
 
 _WORDS: Final = (
@@ -41,23 +42,25 @@ def screening_section(run: RunResult) -> Iterator[Section]:
     parts: tuple[Part, ...] = (Absent("The screening", f"the run is {run.status}"),)
     if found is not None:
         parts = (_measured(found), _sees(found))
-    command = f"tclearn screen {run.path}"
+    command = f"tclearn screen {shell_word(str(run.path))}"
     yield Section("screening", "Screening under encryption", _WORDS, parts, command)
 
 
 def _measured(found: Screening) -> Table:
     said = asdict(found) | asdict(found.costs)
-    rows = tuple((Cell(words), Cell(_number(said[name]))) for name, words in _ROWS.items())
-    return Table("screening", "Results and costs", "", ("", "value"), rows)
+    rows = tuple((words, _number(said[name])) for name, words in _ROWS.items())
+    return Table(("", "value"), rows, key="screening", title="Results and costs")
 
 
 def _sees(found: Screening) -> Table:
     rows = tuple(
-        (Cell(role), *(Cell("yes" if name in what else "no") for name in _ITEMS))
+        (role, *("yes" if name in what else "no" for name in _ITEMS))
         for role, what in found.sees.items()
     )
     about = "Tried with everything that each role made or was handed, for one patient."
-    return Table("screening-sees", "Who can read what", about, ("role", *_ITEMS), rows)
+    return Table(
+        ("role", *_ITEMS), rows, key="screening-sees", title="Who can read what", about=about
+    )
 
 
 def _number(value: object) -> str:

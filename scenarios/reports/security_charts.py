@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from ..text.parts import Role
-from .chart import Axis, BarChart, Bars, Cell, Table
+from ..text.parts import Role, Span, Table
+from .chart import Axis, BarChart, Bars
 from .dimensions import Dimension, dimensions
 from .measured import Measured
 from .page_parts import Part
@@ -46,30 +46,30 @@ def _bars(found: tuple[Dimension, ...]) -> BarChart:
 def _formulas(found: tuple[Dimension, ...]) -> Table:
     rows = tuple(
         (
-            Cell(each.name),
-            Cell(_share(each.value), number=True),
-            Cell(each.sentence),
-            Cell(each.formula, "neutral"),
+            each.name,
+            Span(_share(each.value), number=True),
+            each.sentence,
+            Span(each.formula, "neutral"),
         )
         for each in found
     )
     columns = ("measure", "value", "", "formula")
-    return Table("formulas", "Formulas and inputs", "", columns, rows)
+    return Table(columns, rows, key="formulas", title="Formulas and inputs")
 
 
 def _principles(found: tuple[Principle, ...]) -> Table:
     rows = tuple(
         (
-            Cell(f"{each.number} {each.name}"),
-            Cell(*_COVERS[each.cover]),
-            Cell(each.mechanism),
-            Cell("\n".join(map(_check, each.checks))),
+            f"{each.number} {each.name}",
+            Span(*_COVERS[each.cover]),
+            each.mechanism,
+            "\n".join(map(_check, each.checks)),
         )
         for each in found
     )
     columns = ("principle", "this run", "mechanism", "metric")
     about = "EU, Ethics Guidelines for Trustworthy AI (2019), as far as a run can show them."
-    return Table("principles", "Principles of trustworthy AI", about, columns, rows)
+    return Table(columns, rows, key="principles", title="Principles of trustworthy AI", about=about)
 
 
 def _check(check: Check) -> str:

@@ -5,8 +5,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..scenario.faults import Crash, Fault, Partition
 from ..scenario.scenario import Scenario
-from ..text.words import listed, plural, seconds
-from .chart import Band, Cell, Table
+from ..text.parts import Table
+from ..text.words import first_of, listed, plural, seconds
+from .chart import Band
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -24,26 +25,15 @@ _TOLD: Final = frozenset(
 
 def faults_table(scenario: Scenario) -> Table:
     """List the faults of a scenario."""
-    rows = tuple(
-        (Cell(each.kind), Cell(_who(each)), Cell(_when(each)), Cell(_how(each)))
-        for each in scenario.faults
-    )
-    return Table("faults", "Faults", "", ("fault", "hospitals", "when", ""), rows)
+    rows = tuple((each.kind, _who(each), _when(each), _how(each)) for each in scenario.faults)
+    return Table(("fault", "hospitals", "when", ""), rows, key="faults", title="Faults")
 
 
 def _who(fault: Fault) -> str:
     if isinstance(fault, Partition):
-        return " | ".join(map(_names, fault.groups))
-    alone: str | None = getattr(fault, "hospital", None)
-    if alone is not None:
-        return _names([alone])
-    return _names(getattr(fault, "hospitals", getattr(fault, "senders", ())))
-
-
-def _names(names: Sequence[str]) -> str:
-    if len(names) <= NAMES_MAX:
-        return ", ".join(names)
-    return f"{', '.join(names[: NAMES_MAX - 1])} and {len(names) - NAMES_MAX + 1} more"
+        return " | ".join(first_of(group, NAMES_MAX) for group in fault.groups)
+    names = fault.subjects or getattr(fault, "hospitals", None) or getattr(fault, "senders", ())
+    return first_of(names, NAMES_MAX)
 
 
 def _when(fault: Fault) -> str:

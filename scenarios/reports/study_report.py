@@ -1,6 +1,6 @@
 """The report of a study: where it breaks, with intervals and theory beside it."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from tclearn.ledger.errors import StoreError
@@ -8,8 +8,8 @@ from tclearn.ledger.errors import StoreError
 from ..studies.measures import baselines_in
 from ..studies.results import StudyResults
 from ..studies.store import RESULTS_FILE, SUMMARY_FILE, read_json
-from ..text.words import percent, plural
-from .chart import Cell, Table
+from ..text.parts import Span, Table, Text
+from ..text.words import or_dash, percent, plural, threshold_words
 from .page_parts import Absent, Page, Part, Section, Verdict
 from .study_axes import axes_of, value_words
 from .study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
@@ -122,57 +122,46 @@ def _repeat(study: StudyResults) -> Iterator[tuple[str, str]]:
 def _expectations(results: Mapping[str, Any]) -> Part:
     rows = tuple(
         (
-            Cell("✓ met", "accepted") if each["met"] else Cell("✕ not met", "rejected"),
-            Cell(str(each["expects"])),
-            Cell(str(each["found"])),
+            Span("✓ met", "accepted") if each["met"] else Span("✕ not met", "rejected"),
+            str(each["expects"]),
+            str(each["found"]),
         )
         for each in results["expectations"]
     )
     if not rows:
         return Absent("Expectations", "the author of the study states none")
-    return Table("expectations", "", "", ("", "expected", "found"), rows)
+    return Table(("", "expected", "found"), rows, key="expectations")
 
 
 def _thresholds(results: Mapping[str, Any]) -> Part:
     names = [name for name, _ in axes_of(results) if name != "faulty"]
     rows = tuple(
         (
-            *(Cell(value_words(each["axes"].get(name))) for name in names),
-            Cell(_number(each["located"]), number=True),
-            Cell(_share(each.get("located_fraction")), number=True),
-            Cell(_interval(each["interval"])),
-            Cell(_number(each["theory"]), number=True),
+            *(value_words(each["axes"].get(name)) for name in names),
+            Span(or_dash(each["located"]), number=True),
+            Span(_share(each.get("located_fraction")), number=True),
+            threshold_words(each["interval"]),
+            Span(or_dash(each["theory"]), number=True),
             _agreement(each["agrees"]),
-            Cell(str(each["replications"]), number=True),
-            Cell(str(each.get("note", ""))),
+            Span(str(each["replications"]), number=True),
+            str(each.get("note", "")),
         )
         for each in results["thresholds"]
     )
     heads = ("located", "of all", "between", "theory", "agrees", "replications", "")
     return Table(
-        "thresholds", "Every threshold", "", (*names, *heads), rows, filtered=len(rows) > 12
+        (*names, *heads), rows, key="thresholds", title="Every threshold", filtered=len(rows) > 12
     )
-
-
-def _number(value: int | None) -> str:
-    return "-" if value is None else str(value)
 
 
 def _share(value: float | None) -> str:
     return "-" if value is None else f"{value:.1%}"
 
 
-def _interval(ends: Sequence[int | None]) -> str:
-    held, broken = ends
-    if broken is None:
-        return "never broken"
-    return f"broken with {broken}" if held is None else f"holds with {held}, broken with {broken}"
-
-
-def _agreement(agrees: bool | None) -> Cell:
+def _agreement(agrees: bool | None) -> Text:
     if agrees is None:
-        return Cell("-")
-    return Cell("✓ yes", "accepted") if agrees else Cell("✕ no", "rejected")
+        return "-"
+    return Span("✓ yes", "accepted") if agrees else Span("✕ no", "rejected")
 
 
 def _cells(results: Mapping[str, Any]) -> Part:
@@ -190,19 +179,19 @@ def _cells(results: Mapping[str, Any]) -> Part:
         gap = estimate_words({**estimate, **each["difference"]}, scale)[:2] if paired else ()
         rows.append(
             (
-                *(Cell(value_words(each["axes"].get(name))) for name in names),
-                Cell(scale.axis.title),
-                Cell(value, number=True),
-                Cell(ends, number=True),
-                *(Cell(words, number=True) for words in gap),
-                *(Cell(_mean(each["measures"], name), number=True) for name in beside),
-                Cell(theory, number=True),
-                Cell(str(each["replications"]), number=True),
+                *(value_words(each["axes"].get(name)) for name in names),
+                scale.axis.title,
+                Span(value, number=True),
+                Span(ends, number=True),
+                *(Span(words, number=True) for words in gap),
+                *(Span(_mean(each["measures"], name), number=True) for name in beside),
+                Span(theory, number=True),
+                Span(str(each["replications"]), number=True),
             )
         )
     about = f"The first {CELLS_MAX} of {len(cells)}." if len(cells) > CELLS_MAX else ""
     heads = ("measure", "value", "interval", *paired, *beside.values(), "theory", "replications")
-    return Table("cells", "", about, (*names, *heads), tuple(rows), filtered=True)
+    return Table((*names, *heads), tuple(rows), key="cells", about=about, filtered=True)
 
 
 def _mean(measures: Mapping[str, Any], name: str) -> str:

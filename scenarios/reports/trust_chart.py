@@ -12,9 +12,9 @@ from ..adversaries import lying_hospitals, stopping_hospitals
 from ..scenario.faults import Crash, Poison
 from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
-from ..text.parts import Role
+from ..text.parts import Role, Table
 from .blocks import Replica, excluded
-from .chart import Cell, Graph, Point, Symbol, Table
+from .chart import Graph, Point, Symbol
 
 FORCES_MAX: Final = 150
 """The most nodes that are laid out by whom they trust; more stand on a circle."""
@@ -115,10 +115,9 @@ def quorum_set_table(scenario: Scenario) -> Table:
         owners.setdefault(_words(quorum_sets[hospital]), []).append(hospital)
     everybody = len(owners) == 1 and len(scenario.founders) > 1
     rows = tuple(
-        (Cell("everybody" if everybody else ", ".join(names)), Cell(words))
-        for words, names in owners.items()
+        ("everybody" if everybody else ", ".join(names), words) for words, names in owners.items()
     )
-    return Table("quorum-sets", "Quorum sets", "", ("who", "waits for"), rows)
+    return Table(("who", "waits for"), rows, key="quorum-sets", title="Quorum sets")
 
 
 def _groups(

@@ -20,7 +20,13 @@ _ENDS = {
     Ending.INTERRUPTED: "interrupted",
 }
 _UNITS = {"patient": "patient", "record": "training row", "hospital": "hospital's training set"}
-_LEARNERS = ("coalition", "global", "local", "pooled")
+_BASELINES = {
+    "global": "G only",
+    "local": "local",
+    "local_with_global": "local + G",
+    "pooled": "pooled",
+}
+"""What the baselines are trained on; local scores are means over the hospitals."""
 
 
 def overview(run: Path, facts: Summary) -> list[Part]:
@@ -58,10 +64,11 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
         yield "screened", f"{facts.screening.patients} patients under encryption, {told}"
         yield from facts.screening.diagnoses.rows() if facts.screening.diagnoses else ()
     if facts.test_score is not None:
-        coalition, *others = (percent(facts.test_score.get(each)) for each in _LEARNERS)
+        scores = {name: percent(score) for name, score in facts.test_score.items()}
         classes = (f"{name} {percent(part)}" for name, part in (facts.test_recalls or {}).items())
-        yield "on T", f"{coalition} ({', '.join(classes)})"
-        yield "without", "G alone {}, each hospital alone {}, all data pooled {}".format(*others)
+        yield "on T", f"{scores.get('coalition', '-')} ({', '.join(classes)})"
+        baselines = (f"{data} {scores[key]}" for key, data in _BASELINES.items() if key in scores)
+        yield "baselines", ", ".join(baselines)
     if facts.dosing is not None:
         yield from dosing_rows(facts.dosing)
     for faulty, part in (facts.certified or {}).items():

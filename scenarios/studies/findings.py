@@ -5,6 +5,7 @@ from math import isclose
 from typing import Any, Final, Literal
 
 from ..scenario.units import PPM
+from ..text.words import threshold_words
 from .axes import matches, named
 from .claims import Bound, Expectation, OtherCells, ThresholdClaim
 from .measures import MEASURES
@@ -57,7 +58,7 @@ def _of_theory(where: Mapping[str, Any], results: Results) -> _Judgement:
         return sentence, False, "theory says nothing of any of them"
     if apart:
         shown = [
-            f"{_cell(each)}: {_located(each)}, in theory {_interval(each['theory_interval'])}"
+            f"{_cell(each)}: {_located(each)}, in theory {threshold_words(each['theory_interval'])}"
             for each in apart[:SHOWN_MAX]
         ]
         return sentence, False, f"{len(apart)} of {len(compared)} are not: {_more(shown, apart)}"
@@ -264,14 +265,7 @@ def _cell(result: Results) -> str:
 def _located(threshold: Results) -> str:
     if not threshold["decided"]:
         return str(threshold["note"])
-    return _interval(threshold["interval"])
-
-
-def _interval(interval: Sequence[int | None]) -> str:
-    held, broken = interval
-    if broken is None:
-        return "never broken"
-    return f"broken with {broken}" if held is None else f"holds with {held}, broken with {broken}"
+    return threshold_words(threshold["interval"])
 
 
 def _scaled(bound: Bound | None, of: str) -> float:

@@ -57,8 +57,10 @@ def _name(key: str) -> str:
 
 
 def html(part: Part) -> Markup:
-    """Render one part."""
+    """Render one part. A table of one column becomes a list."""
     match part:
+        case Table([_], items):
+            return tag("ul", *(tag("li", _inline(item)) for (item,) in items))
         case Table():
             return _table(part)
         case Facts(rows):

@@ -63,3 +63,11 @@ def first_of(names: Sequence[str], count: int) -> str:
     """List the first names and count the rest: ``a, b and 3 more``."""
     more = f" and {len(names) - count} more" if len(names) > count else ""
     return ", ".join(names[:count]) + more
+
+
+def threshold_words(interval: Sequence[int | None]) -> str:
+    """Describe a threshold by the last tolerated and the first fatal number of faults."""
+    held, broken = interval
+    if broken is None:
+        return "never broken"
+    return f"broken with {broken}" if held is None else f"holds with {held}, broken with {broken}"

@@ -14,11 +14,11 @@ from tclearn.consensus.quorums.analysis import Minimum
 from tclearn.consensus.quorums.sets import nodes_of
 from tclearn.crypto.keys.identity import NodeId
 
-from ..reports.chart import Cell, Graph, Point, Symbol, Table
+from ..reports.chart import Graph, Point, Symbol
 from ..reports.document import render
 from ..reports.page_parts import Page, Section, Verdict
 from ..reports.trust_player import NODES_MAX, TrustPart
-from ..text.parts import Role
+from ..text.parts import Role, Table
 from .graph import ORGANISATION, TrustNode
 from .report import QuorumAnalysis
 from .words import sentences
@@ -48,12 +48,12 @@ def picture(report: QuorumAnalysis) -> str:
         ("smallest set that splits", _size(report.splitting)),
     )
     words = "A line joins a node with the members of its quorum set."
-    answers = tuple((Cell(each),) for each in sentences(report))
+    answers = tuple((each,) for each in sentences(report))
     section = Section(
         "trust",
         "Trust graph",
         words,
-        (_graph(report), Table("answers", "Answers", "", ("",), answers)),
+        (_graph(report), Table(("",), answers, key="answers", title="Answers")),
     )
     played = _played(report)
     return render(

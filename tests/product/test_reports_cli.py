@@ -73,7 +73,7 @@ def test_a_report_is_written_anew_and_nothing_else_is_overwritten(
     run: Path, tmp_path: Path
 ) -> None:
     (tmp_path / "mine.txt").write_text("precious", "utf-8")
-    assert "is there already" in refused(tmp_path, run, "--out", "mine.txt")
+    assert "is not a tclearn report" in refused(tmp_path, run, "--out", "mine.txt")
     assert (tmp_path / "mine.txt").read_text("utf-8") == "precious"
     for _ in range(2):
         assert tclearn("report", run, "--out", "r.html", cwd=tmp_path).returncode == 0

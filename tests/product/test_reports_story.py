@@ -3,10 +3,17 @@
 from pathlib import Path
 
 import tclearn
+from tclearn.scenarios.reports.setup_part import faults_table
 from tclearn.scenarios.reports.story import story
+from tclearn.scenarios.scenario.load import parse
 
 
 def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) -> None:
     """And not on their collection, which all accept."""
     found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=["rounds=3"])
     assert story(found, ()) == "hospital-4 poisoned round 6; it was refused by 5 of 5."
+
+
+def test_a_split_that_names_no_hospital_is_listed() -> None:
+    scenario = parse("scenario: x\nfaults: [{kind: split}]", "x")
+    assert list(faults_table(scenario).rows) == [("split", "", "always", "")]
