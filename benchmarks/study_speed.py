@@ -25,8 +25,9 @@ from typing import Any
 
 from tclearn.scenarios.agreement.trial import PROTOCOLS
 from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.studies.cell import Task, replications
+from tclearn.scenarios.studies.cell import replications
 from tclearn.scenarios.studies.engines.local import LocalEngine
+from tclearn.scenarios.studies.task import Task
 
 ADVERSARIES: Mapping[str, Mapping[str, Any] | None] = {
     "nobody": None,

@@ -5,6 +5,7 @@ from typing import Any
 
 from tclearn.ledger.errors import StoreError
 
+from ..studies.facts import facts_of
 from ..studies.measures import baselines_in
 from ..studies.results import StudyResults
 from ..studies.store import RESULTS_FILE, SUMMARY_FILE, read_json
@@ -14,7 +15,6 @@ from .page_parts import Absent, Page, Part, Section, Verdict
 from .study_axes import axes_of, value_words
 from .study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
 from .study_measures import estimate_words, scale_of, words_of
-from .study_shape import check_results
 from .study_thresholds import threshold_parts
 
 CELLS_MAX = 2000
@@ -28,7 +28,7 @@ def study_page(study: StudyResults) -> Page:
         ReportError: When its results are damaged.
     """
     results = study.summary
-    check_results(results, study.path / RESULTS_FILE)
+    facts_of(results, study.path / RESULTS_FILE)
     sections = [
         Section(
             "expectations",

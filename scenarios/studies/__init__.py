@@ -6,6 +6,7 @@ __all__ = [
     "cell",
     "coordinate",
     "errors",
+    "facts",
     "family",
     "measures",
     "plan",

@@ -4,11 +4,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from .axes import FAULTY_AXIS
-from .cell import Task
 from .claims import Label
 from .measures import SAFETY
 from .schema import Replications
 from .statistics import decide, error_each
+from .task import Task
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 
 from ..scenario.checks import Break, known_as
-from .cell import SPLIT, Task
+from .cell import SPLIT
 from .family import Question
 from .incentives import PRICED
+from .task import Task
 
 
 def breaks_in_faulty(task: Task, question: Question) -> Iterator[Break]:

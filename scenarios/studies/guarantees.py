@@ -14,10 +14,11 @@ from typing import Any
 from ..adversaries import expanded
 from ..adversaries.conduct import lying_hospitals
 from .bounds.quorums import quorums_of
-from .cell import Task, scenario_of
+from .cell import scenario_of
 from .estimates import Rows
 from .family import Cell
 from .measures import SAFETY
+from .task import Task
 
 
 @dataclass(frozen=True, slots=True)

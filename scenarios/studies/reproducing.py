@@ -6,12 +6,13 @@ from ..agreement.text import command
 from ..scenario.load import resolved_yaml
 from ..scenario.scenario import Scenario
 from .axes import named
-from .cell import replication_seed, scenario_of, trial_at
+from .cell import scenario_of, trial_at
 from .errors import StudyError
 from .family import Cell
 from .plan import plan
 from .source import parse
 from .store import STUDY_FILE
+from .task import replication_seed
 
 
 def replication_yaml(directory: Path, cell_id: str, index: int) -> str:

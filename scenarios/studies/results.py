@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from warnings import warn
@@ -11,6 +12,7 @@ from tclearn.ledger.errors import StoreError
 from ..runs.errors import ReportError
 from ..text.markup import Displayable
 from ..text.parts import Part
+from .facts import StudyFacts, facts_of
 from .store import CELLS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
 from .tables import result_parts
 
@@ -36,6 +38,11 @@ class StudyResults(Displayable):
         self.axes = tuple(str(axis["name"]) for axis in summary["axes"])
         """The axes, in order."""
         self._replications: pd.DataFrame | None = None
+
+    @cached_property
+    def facts(self) -> StudyFacts:
+        """``results.json`` with names and types: ``facts.thresholds[0].located``."""
+        return facts_of(self.summary, self.path / RESULTS_FILE)
 
     def parts(self) -> Iterator[Part]:
         """Yield what ``tclearn study`` prints."""

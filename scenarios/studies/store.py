@@ -22,9 +22,10 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.durability import FILE_MODE, open_regular
 
 from ..system.directories import REMEDY, ResultDirectory, numbered
-from .cell import encoded, replication_seed
+from .cell import encoded
 from .errors import StudyError
 from .family import Cell
+from .task import replication_seed
 
 SUMMARY_FILE: Final = "study.json"
 """What the study says of itself while it runs and afterwards."""

@@ -19,7 +19,7 @@ ROW_COUNT_MAX = 200
 
 def result_parts(results: Mapping[str, Any], directory: Path) -> Iterator[Part]:
     """Yield the thresholds or estimates, the expectations, and where the files are."""
-    if results["worst"]:
+    if results.get("worst"):
         yield from (_worst(results), "")
     yield _thresholds(results) if results["thresholds"] else _cells(results)
     if (hidden := len(results["thresholds"] or results["cells"]) - ROW_COUNT_MAX) > 0:
@@ -46,7 +46,7 @@ def _violations(results: Mapping[str, Any], directory: Path) -> Iterator[Text]:
     found = [
         (cell, of, seen)
         for cell in results["cells"]
-        for of, seen in cell["violations"].items()
+        for of, seen in cell.get("violations", {}).items()
         if seen["count"]
     ]
     for cell, of, seen in found[:VIOLATION_COUNT_MAX]:
@@ -132,13 +132,13 @@ def _cells(results: Mapping[str, Any]) -> Table:
     head = {
         "rate": f"rate of {question['is']}",
         "mean": "mean",
-        "difference": f"more than {named(question['against'])}",
+        "difference": f"more than {named(question.get('against', {}))}",
     }.get(question["kind"], f"{question['quantile']:.0%} quantile")
     theory = any(cell["estimate"]["theory"] is not None for cell in results["cells"])
     beside = baselines_in(results)
     paired = any("difference" in cell for cell in results["cells"])
     columns = [*map(_heading, names), "of", head, f"{question['confidence']:.0%} interval"]
-    columns += [f"minus {named(question['against'])}, paired"] if paired else []
+    columns += [f"minus {named(question.get('against', {}))}, paired"] if paired else []
     columns += [*beside.values(), *(["theory"] if theory else []), "replications"]
     rows: list[Sequence[Text]] = []
     for cell in results["cells"][:ROW_COUNT_MAX]:

@@ -27,13 +27,14 @@ from ..scenario.lies import Bias, Split
 from ..scenario.scenario import Scenario
 from ..scenario.units import PPM
 from .bounds.quorums import Power, Quorums, quorums_of
-from .cell import SPLIT, Task, filled
+from .cell import SPLIT, filled
 from .chance import Chance, survival
 from .errors import StudyError
 from .family import Cell, Family, Question
 from .incentives import PRICED
 from .placement import Placement, place, place_groups, purpose_of
 from .statistics import Located
+from .task import Task
 
 _FAULT: Final[TypeAdapter[Fault]] = TypeAdapter(Fault)
 

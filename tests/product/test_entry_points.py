@@ -40,6 +40,7 @@ def test_a_study_from_python_is_the_study_of_the_command(tmp_path, monkeypatch):
     results = api.study(keys, settings={"replications": 3}, workers=1)
     assert results.path == Path("studies", keys["study"])
     assert "6 replications in 2 cells" in repr(results)
+    assert [cell.replications for cell in results.facts.cells] == [3, 3]
     assert "<table" in results._repr_html_()
     again = api.study(RATES, results.path, settings={"replications": 3}, workers=1)
     assert again.summary == results.summary

@@ -8,7 +8,7 @@ from typing import Any
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.scenarios.studies import replication
 from tclearn.scenarios.studies.bounds.formula import AtLeast
-from tclearn.scenarios.studies.cell import Answer, Task, replications
+from tclearn.scenarios.studies.cell import Answer, replications
 from tclearn.scenarios.studies.coordinate import carry_out
 from tclearn.scenarios.studies.engines.engine import Engine
 from tclearn.scenarios.studies.family import Cell
@@ -17,6 +17,7 @@ from tclearn.scenarios.studies.plan import Plan, plan
 from tclearn.scenarios.studies.source import parse
 from tclearn.scenarios.studies.store import StudyDirectory
 from tclearn.scenarios.studies.summary import summarise
+from tclearn.scenarios.studies.task import Task
 from tclearn.scenarios.studies.work import Job, Source
 
 SMALL = """

@@ -19,7 +19,7 @@ import pytest
 
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import StoreError
-from tclearn.scenarios.studies.cell import Answer, Task, replications, versions
+from tclearn.scenarios.studies.cell import Answer, replications, versions
 from tclearn.scenarios.studies.coordinate import carry_out
 from tclearn.scenarios.studies.engines.choice import choose
 from tclearn.scenarios.studies.engines.engine import WorkersLost
@@ -28,6 +28,7 @@ from tclearn.scenarios.studies.errors import StudyError
 from tclearn.scenarios.studies.family import Cell
 from tclearn.scenarios.studies.identity import identity_of
 from tclearn.scenarios.studies.store import StudyDirectory
+from tclearn.scenarios.studies.task import Task
 from tests.product.program import environment
 from tests.system.studies import RATES, SMALL, Nobody, files, planned, run
 

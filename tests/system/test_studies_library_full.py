@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.studies.cell import Answer, Task, replications
+from tclearn.scenarios.studies.cell import Answer, replications
 from tclearn.scenarios.studies.claims import Expectation
 from tclearn.scenarios.studies.coordinate import carry_out
 from tclearn.scenarios.studies.identity import identity_of
@@ -16,6 +16,7 @@ from tclearn.scenarios.studies.plan import Plan, plan
 from tclearn.scenarios.studies.source import load
 from tclearn.scenarios.studies.store import new_directory
 from tclearn.scenarios.studies.summary import summarise
+from tclearn.scenarios.studies.task import Task
 
 FLIP = "{faulty.fault: {kind: poison, attack: sign-flip, factor: 20}}"
 NOISE = "{kind: poison, hospital: hospital-2, attack: gaussian, sigma: 50, forges: true}"

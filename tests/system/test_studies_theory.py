@@ -17,12 +17,12 @@ from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.studies.bounds.formula import AtLeast, satisfying_counts
 from tclearn.scenarios.studies.bounds.quorums import Quorums, quorums_of
 from tclearn.scenarios.studies.bounds.search import Subsets, least_overlap
-from tclearn.scenarios.studies.cell import Task
 from tclearn.scenarios.studies.errors import StudyError
 from tclearn.scenarios.studies.family import Family, Question
 from tclearn.scenarios.studies.placement import Placement, place, purpose_of
 from tclearn.scenarios.studies.replication import protocol_row
 from tclearn.scenarios.studies.statistics import Located
+from tclearn.scenarios.studies.task import Task
 from tclearn.scenarios.studies.theory import family_theory, theory_of
 from tests.system.studies import formula_of
 from tests.system.trials import VOTING

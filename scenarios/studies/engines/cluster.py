@@ -17,9 +17,10 @@ from typing import Any, Final
 
 from tclearn.installing import pip_install
 
-from ..cell import Answer, Task, check_versions, replications, versions
+from ..cell import Answer, check_versions, replications, versions
 from ..errors import StudyError
 from ..measures import Fidelity
+from ..task import Task
 from .engine import WorkersLost
 
 CONNECT_S: Final = 5

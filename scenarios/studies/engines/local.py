@@ -6,7 +6,8 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from ...system.workers import WorkerPool
-from ..cell import Answer, Task, replications
+from ..cell import Answer, replications
+from ..task import Task
 from .engine import WorkersLost
 
 RESTARTS_MAX: Final = 5

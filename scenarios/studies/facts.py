@@ -1,4 +1,4 @@
-"""The form of ``results.json``, checked before a report trusts it: a file may be damaged."""
+"""The results of a study as frozen, typed values: the checked form of ``results.json``."""
 
 from collections.abc import Mapping
 from typing import Annotated, Any
@@ -6,21 +6,24 @@ from typing import Annotated, Any
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, model_validator
 
 from ..runs.errors import ReportError
-from .study_axes import FAULTY
 
 _Point = str | int | float | bool
 
 
 class _Shape(BaseModel):
-    model_config = ConfigDict(strict=True)  # "5" is no number; keys that are not named may be there
+    model_config = ConfigDict(strict=True, frozen=True, extra="allow")
 
 
-class _Axis(_Shape):
+class AxisValues(_Shape):
+    """An axis of the parameter grid."""
+
     name: str
     values: list[_Point]
 
 
-class _Estimate(_Shape):
+class CellEstimate(_Shape):
+    """The estimate of one measure, with its confidence interval."""
+
     of: str
     value: float | None
     low: float | None
@@ -28,15 +31,19 @@ class _Estimate(_Shape):
     theory: float | None = None
 
 
-class _Cell(_Shape):
+class CellResult(_Shape):
+    """One point of the grid."""
+
     id: str
     axes: dict[str, _Point]
     replications: int
-    estimate: _Estimate
+    estimate: CellEstimate
     measures: dict[str, dict[str, float | None]]
 
 
-class _Threshold(_Shape):
+class ThresholdResult(_Shape):
+    """The largest number of faulty hospitals with which a property holds."""
+
     axes: dict[str, _Point]
     of: str
     located: int | None
@@ -49,54 +56,60 @@ class _Threshold(_Shape):
     replications: int
 
 
-class _Expectation(_Shape):
+class ExpectationResult(_Shape):
+    """One expectation of the study's author."""
+
     expects: str
     met: bool
     found: str
 
 
-class _Question(_Shape):
+class QuestionAsked(_Shape):
+    """What the study estimates."""
+
     kind: str
     of: str | None
     confidence: float
     quantile: float | None = None
 
     @model_validator(mode="after")
-    def _has_its_quantile(self) -> "_Question":
+    def _has_its_quantile(self) -> "QuestionAsked":
         if self.kind == "quantile" and self.quantile is None:
             raise ValueError("a quantile is asked for, and none is named")
         return self
 
 
-class _Results(_Shape):
+class StudyFacts(_Shape):
+    """Everything that a study found."""
+
     study: str
-    question: _Question
-    axes: list[_Axis]
-    cells: list[_Cell]
-    thresholds: list[_Threshold]
-    expectations: list[_Expectation]
+    question: QuestionAsked
+    axes: list[AxisValues]
+    cells: list[CellResult]
+    thresholds: list[ThresholdResult]
+    expectations: list[ExpectationResult]
     as_expected: bool
 
     @model_validator(mode="after")
-    def _has_all_points(self) -> "_Results":
+    def _has_all_points(self) -> "StudyFacts":
         names = {each.name for each in self.axes}
         missing = {name for each in self.cells for name in names - each.axes.keys()}
         missing |= {
-            name for each in self.thresholds for name in names - each.axes.keys() - {FAULTY}
+            name for each in self.thresholds for name in names - each.axes.keys() - {"faulty"}
         }
         if missing:
             raise ValueError(f"a cell has no value of the axis {min(missing)}")
         return self
 
 
-def check_results(results: Mapping[str, Any], where: object) -> None:
-    """Check that a report can be made of the results of a study.
+def facts_of(results: Mapping[str, Any], where: object) -> StudyFacts:
+    """Check the results of a study, read from the file `where`.
 
     Raises:
         ReportError: When something is missing, or of another type.
     """
     try:
-        _Results.model_validate(dict(results))
+        return StudyFacts.model_validate(dict(results))
     except ValidationError as error:
         first = error.errors()[0]
         path = ".".join(map(str, first["loc"]))

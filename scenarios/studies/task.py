@@ -1,0 +1,63 @@
+"""The description of a cell that a worker receives, and the seeds of its replications."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from tclearn.crypto.keys.identity import NodeId
+
+from ..scenario.scenario import Scenario
+from ..scenario.streams import stream_seed
+from .chance import Chance, grouped
+from .corruption import CorruptionSection
+from .incentives import IncentivesSection
+from .measures import Fidelity
+from .placement import Placement
+
+
+@dataclass(frozen=True, slots=True)
+class Task:
+    """What the replications of one cell depend on."""
+
+    fidelity: Fidelity
+    """Agreement alone, or everything."""
+    scenario: Scenario
+    """Without the hospitals that are made faulty; its seed is replaced."""
+    seed: int
+    """Of the study."""
+    fault: Mapping[str, Any] | None = None
+    """What each faulty hospital does, without its name."""
+    faulty: int = 0
+    """How many they are."""
+    placement: Placement = "last"
+    """Which they are."""
+    good_ppm: int = 1_000_000
+    """How likely an honest hospital accepts a good candidate, where nothing is trained."""
+    poisoned_ppm: int = 0
+    """How likely it accepts a poisoned one."""
+    adversaries: tuple[str, ...] = ()
+    """Who attacks in turn, replication after replication, with so many faulty hospitals."""
+    judged: bool = True
+    """Whether hospitals judge candidates, where nothing is trained; else they are told."""
+    chance: Chance | None = None
+    """How hospitals come to be faulty, if it is not said how many are."""
+    code: Mapping[str, bytes] = field(default_factory=dict)
+    """The files of Python that users wrote for it, by path: what the study's identity is of."""
+    spare_timeouts: int | None = None
+    """Of a deadline in timeouts; None if the scenario's time limit applies."""
+    by: str | None = None
+    """The tag whose groups `faulty` counts; None if it counts hospitals."""
+    corruption: CorruptionSection | None = None
+    """The pace at which the hospitals of a split are corrupted; None if all are from the start."""
+    incentives: IncentivesSection | None = None
+    """The utilities by which a fork is priced."""
+
+    @property
+    def groups(self) -> Sequence[tuple[NodeId, ...]]:
+        """The hospitals that are faulty together; without `by`, each is a group."""
+        return grouped(self.scenario.hospitals, self.scenario.tags, self.by)
+
+
+def replication_seed(seed: int, index: int) -> int:
+    """Return the seed of a replication of a study."""
+    return stream_seed(seed, "replica", index)
