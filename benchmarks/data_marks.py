@@ -30,7 +30,7 @@ from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate
-from tclearn.scenarios.reports.chart import Axis, Line, LineChart
+from tclearn.scenarios.reports.chart import ChartAxis, Line, LineChart
 from tclearn.scenarios.reports.drawing import write_figures
 from tclearn.scenarios.reports.palette import SERIES
 
@@ -177,8 +177,8 @@ def curve(row: dict[str, float]) -> LineChart:
         "image-mark-jpeg",
         "A mark in 100 images after JPEG compression",
         "Agreement with the signs of the destination; the least of five batches.",
-        Axis("JPEG quality", whole=True),
-        Axis("standard deviations", low=0),
+        ChartAxis("JPEG quality", whole=True),
+        ChartAxis("standard deviations", low=0),
         (
             Line("mark", QUALITIES, tuple(row[f"JPEG {each}"] for each in QUALITIES), SERIES[0]),
             Line("needed to name", QUALITIES, (needed,) * len(QUALITIES), "neutral", "theory"),

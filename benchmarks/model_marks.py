@@ -28,7 +28,7 @@ from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate
-from tclearn.scenarios.reports.chart import Axis, Line, LineChart
+from tclearn.scenarios.reports.chart import ChartAxis, Line, LineChart
 from tclearn.scenarios.reports.drawing import write_figures
 from tclearn.scenarios.reports.palette import SERIES
 
@@ -223,16 +223,16 @@ def curves(
             "owner-mark-pruning",
             "An owner's mark after pruning",
             f"Wrong bits of {BIT_COUNT}; a foreign key has about half of them wrong.",
-            Axis("weights set to 0", percent=True),
-            Axis("wrong bits", low=0),
+            ChartAxis("weights set to 0", percent=True),
+            ChartAxis("wrong bits", low=0),
             tuple(pruning),
         ),
         LineChart(
             "fingerprint-colluders",
             "Fingerprints in a mixture of several copies",
             "The most that any of the guilty shows, with the mixture that hides them best.",
-            Axis("members who mix their copies", whole=True),
-            Axis("standard deviations", low=0),
+            ChartAxis("members who mix their copies", whole=True),
+            ChartAxis("standard deviations", low=0),
             (*colluding, line),
         ),
     )

@@ -15,8 +15,8 @@ from typing import Final
 
 from tclearn.crypto.classical import (
     Authority,
+    ClassicalSuite,
     Identity,
-    Suite,
     certified_key,
     check_model,
     deliver,
@@ -47,7 +47,7 @@ class Steps:
         yield
         self.times.setdefault(step, []).append(1e3 * (time.process_time() - start))
 
-    def run(self, suite: Suite, batches: list[bytes], model: bytes) -> None:
+    def run(self, suite: ClassicalSuite, batches: list[bytes], model: bytes) -> None:
         """Take all steps once."""
         authority = found_authority(suite, sha256(b"authority"), NOW)
         root = authority.identity.certificate
@@ -90,15 +90,15 @@ def main() -> None:
     options = parser.parse_args()
     size = 8 * VALUES * options.rows // options.batches
     batches = [bytes([number]) * size for number in range(options.batches)]
-    taken = {suite: Steps() for suite in Suite}
+    taken = {suite: Steps() for suite in ClassicalSuite}
     for _ in range(options.repeat):
         for suite, steps in taken.items():
             steps.run(suite, batches, bytes(436_000))
     print(f"{options.rows} records in {options.batches} batches of {size} bytes")
-    print(f"{'':38}" + "".join(f"{suite:>16}" for suite in Suite))
-    for name in taken[Suite.CLASSICAL].sizes:
+    print(f"{'':38}" + "".join(f"{suite:>16}" for suite in ClassicalSuite))
+    for name in taken[ClassicalSuite.CLASSICAL].sizes:
         print(f"{name:38}" + "".join(f"{each.sizes[name]:14} B" for each in taken.values()))
-    for name in taken[Suite.CLASSICAL].times:
+    for name in taken[ClassicalSuite.CLASSICAL].times:
         print(f"{name:38}" + "".join(f"{median(x.times[name]):13.2f} ms" for x in taken.values()))
 
 

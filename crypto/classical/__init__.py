@@ -15,8 +15,8 @@ Source: Macq et al., Cryptography for trusted artificial intelligence in medicin
 from ..errors import StepError
 from .authority import (
     Authority,
+    ClassicalSuite,
     Identity,
-    Suite,
     certified_key,
     found_authority,
     issue,
@@ -26,12 +26,12 @@ from .steps import Delivery, SealedBatch, SignedModel, check_model, deliver, rec
 
 __all__ = [
     "Authority",
+    "ClassicalSuite",
     "Delivery",
     "Identity",
     "SealedBatch",
     "SignedModel",
     "StepError",
-    "Suite",
     "certified_key",
     "check_model",
     "deliver",

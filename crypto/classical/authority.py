@@ -29,7 +29,7 @@ _CURVE_ORDER: Final = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2
 """Of P-256: SP 800-186, section 3.2.1.3."""
 
 
-class Suite(StrEnum):
+class ClassicalSuite(StrEnum):
     """What all six steps use, beside AES-256-GCM and SHA-256."""
 
     CLASSICAL = "classical"
@@ -40,29 +40,29 @@ class Suite(StrEnum):
     @property
     def kem(self) -> hpke.KEM:
         """The library's name of what seals session keys."""
-        return hpke.KEM.X25519 if self is Suite.CLASSICAL else hpke.KEM.MLKEM768
+        return hpke.KEM.X25519 if self is ClassicalSuite.CLASSICAL else hpke.KEM.MLKEM768
 
     def signing_key(self, seed: bytes) -> Any:
         """The key that signs, from 32 secret bytes."""
         secret = digest("tclearn/six-steps-sign/v1", seed)
-        return _on_curve(secret) if self is Suite.CLASSICAL else _lattice(secret)
+        return _on_curve(secret) if self is ClassicalSuite.CLASSICAL else _lattice(secret)
 
     def sealing_key(self, seed: bytes) -> Any:
         """The key that opens session keys, from 32 secret bytes."""
         secret = digest("tclearn/six-steps-seal/v1", seed)
-        if self is Suite.CLASSICAL:
+        if self is ClassicalSuite.CLASSICAL:
             return X25519PrivateKey.from_private_bytes(secret)
         return MLKEM768PrivateKey.from_seed_bytes(secret + digest("tclearn/z/v1", seed))
 
     def sign(self, key: Any, data: bytes) -> bytes:
         """Sign bytes."""
-        if self is Suite.CLASSICAL:
+        if self is ClassicalSuite.CLASSICAL:
             return bytes(key.sign(data, ec.ECDSA(SHA256())))
         return bytes(key.sign(data))
 
     def is_signed(self, public_key: Any, signature: bytes, data: bytes) -> bool:
         """Whether a signature of bytes verifies."""
-        scheme = (ec.ECDSA(SHA256()),) if self is Suite.CLASSICAL else ()
+        scheme = (ec.ECDSA(SHA256()),) if self is ClassicalSuite.CLASSICAL else ()
         try:
             public_key.verify(signature, data, *scheme)
         except (InvalidSignature, AttributeError, TypeError):  # a key that does not sign, too
@@ -86,13 +86,13 @@ class Identity:
 class Authority:
     """Who certifies keys; everybody has its certificate."""
 
-    suite: Suite
+    suite: ClassicalSuite
     """What it signs with."""
     identity: Identity
     """Its key, and the certificate that it made for itself."""
 
 
-def found_authority(suite: Suite, seed: bytes, now: datetime) -> Authority:
+def found_authority(suite: ClassicalSuite, seed: bytes, now: datetime) -> Authority:
     """Make an authority from 32 secret bytes."""
     name, key = "authority", suite.signing_key(seed)
     certificate = _certificate(suite, name, key.public_key(), (name, key), now, authority=True)
@@ -151,7 +151,7 @@ def read_certificate(data: bytes) -> x509.Certificate:
 
 
 def _certificate(
-    suite: Suite,
+    suite: ClassicalSuite,
     name: str,
     public_key: Any,
     issuer: tuple[str, Any],
@@ -173,7 +173,7 @@ def _certificate(
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(public_key), critical=False)
         .add_extension(issuer_id, critical=False)
     )
-    hashed = SHA256() if suite is Suite.CLASSICAL else None  # ML-DSA hashes by itself
+    hashed = SHA256() if suite is ClassicalSuite.CLASSICAL else None  # ML-DSA hashes by itself
     return builder.sign(issuer[1], hashed).public_bytes(Encoding.DER)
 
 

@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from ..digest import Digest, sha256
 from ..encoding import encode
 from ..errors import StepError
-from .authority import Identity, Suite
+from .authority import ClassicalSuite, Identity
 
 SESSION_KEY_SIZE: Final = 32
 """Bytes of a session key: AES-256."""
@@ -67,7 +67,7 @@ class SignedModel:
 
 
 def deliver(
-    suite: Suite,
+    suite: ClassicalSuite,
     run: Digest,
     source: Identity,
     learner_key: Any,
@@ -100,7 +100,7 @@ def deliver(
 
 
 def receive(
-    suite: Suite, run: Digest, delivery: Delivery, learner_key: Any, source_key: Any
+    suite: ClassicalSuite, run: Digest, delivery: Delivery, learner_key: Any, source_key: Any
 ) -> tuple[bytes, ...]:
     """Return the records of a source as the learner opens them.
 
@@ -139,14 +139,14 @@ def receive(
     return tuple(opened)
 
 
-def sign_model(suite: Suite, run: Digest, learner: Identity, model: bytes) -> SignedModel:
+def sign_model(suite: ClassicalSuite, run: Digest, learner: Identity, model: bytes) -> SignedModel:
     """Sign a model as what came out of a run."""
     hashed = sha256(model)
     signature = suite.sign(learner.key, encode([_MODEL_LABEL, run, hashed]))
     return SignedModel(model, hashed, signature)
 
 
-def check_model(suite: Suite, run: Digest, signed: SignedModel, learner_key: Any) -> None:
+def check_model(suite: ClassicalSuite, run: Digest, signed: SignedModel, learner_key: Any) -> None:
     """Check that a model is what a learner made in a run.
 
     Raises:
@@ -159,8 +159,8 @@ def check_model(suite: Suite, run: Digest, signed: SignedModel, learner_key: Any
         raise StepError("model: expected a digest signed by the learner for this run")
 
 
-def _hpke(suite: Suite) -> hpke.Suite:
-    return hpke.Suite(suite.kem, hpke.KDF.HKDF_SHA256, hpke.AEAD.AES_256_GCM)
+def _hpke(suite: ClassicalSuite) -> hpke.ClassicalSuite:
+    return hpke.ClassicalSuite(suite.kem, hpke.KDF.HKDF_SHA256, hpke.AEAD.AES_256_GCM)
 
 
 def _about(run: Digest, source: str, number: int, count: int) -> bytes:

@@ -12,7 +12,7 @@ from typing import Any, Final
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PublicKey
 
 from tclearn.crypto import classical
-from tclearn.crypto.classical import Delivery, Identity, SignedModel, StepError, Suite
+from tclearn.crypto.classical import ClassicalSuite, Delivery, Identity, SignedModel, StepError
 from tclearn.crypto.digest import Digest
 
 from ..scenario.streams import stream
@@ -20,7 +20,7 @@ from ..scenario.streams import stream
 LEARNER: Final = "learner"
 
 
-class Step(StrEnum):
+class ProtocolStep(StrEnum):
     """The six steps in the article's order, by what each of them sends."""
 
     CERTIFICATE = "certificate"
@@ -34,7 +34,9 @@ class Step(StrEnum):
 class Parties:
     """An authority, a learner and data sources; all their keys derive from a seed."""
 
-    def __init__(self, suite: Suite, sources: Iterable[str], seed: int, now: datetime) -> None:
+    def __init__(
+        self, suite: ClassicalSuite, sources: Iterable[str], seed: int, now: datetime
+    ) -> None:
         self._suite, self._now = suite, now
         self._random = stream(seed, "six-steps")
         self._run = Digest(self._secret())
@@ -52,17 +54,19 @@ class Parties:
         found = {each.name: each.certificate for each in signers}
         return found | {f"{LEARNER}-encryption": self.broadcast}
 
-    def send(self, source: str, batches: Sequence[bytes], tampered: Step | None) -> Delivery:
+    def send(
+        self, source: str, batches: Sequence[bytes], tampered: ProtocolStep | None
+    ) -> Delivery:
         """Steps I to V at a source: what it sends.
 
         Raises:
             StepError: The source refuses the learner's certificate.
         """
-        certificate = self._impostor() if tampered is Step.CERTIFICATE else self.broadcast
+        certificate = self._impostor() if tampered is ProtocolStep.CERTIFICATE else self.broadcast
         key, signer = self._certified(LEARNER, certificate), self._signers[source]
         return classical.deliver(self._suite, self._run, signer, key, self._secret(), batches)
 
-    def receive(self, delivery: Delivery, tampered: Step | None) -> tuple[bytes, ...]:
+    def receive(self, delivery: Delivery, tampered: ProtocolStep | None) -> tuple[bytes, ...]:
         """Steps II to V at the learner: the batches in plaintext.
 
         Raises:
@@ -70,7 +74,7 @@ class Parties:
         """
         return self._decrypted(_altered(delivery, tampered), self._decryption_key)
 
-    def publish(self, model: bytes, tampered: Step | None) -> SignedModel:
+    def publish(self, model: bytes, tampered: ProtocolStep | None) -> SignedModel:
         """Step VI: the learner signs its model, and a user checks it.
 
         Raises:
@@ -78,7 +82,7 @@ class Parties:
         """
         learner = self._signers[LEARNER]
         signed = classical.sign_model(self._suite, self._run, learner, model)
-        if tampered is Step.MODEL:  # another model, with a hash that fits it
+        if tampered is ProtocolStep.MODEL:  # another model, with a hash that fits it
             attacker = replace(learner, key=self._suite.signing_key(self._secret()))
             signed = classical.sign_model(self._suite, self._run, attacker, _flipped(model))
         key = self._certified(LEARNER, learner.certificate)
@@ -121,19 +125,19 @@ class Parties:
         return self._random.bytes(32)
 
 
-def _altered(delivery: Delivery, step: Step | None) -> Delivery:
+def _altered(delivery: Delivery, step: ProtocolStep | None) -> Delivery:
     """A delivery with one bit flipped in what a step has sent."""
     first, *rest = delivery.batches
     match step:
-        case Step.SESSION_KEY:
+        case ProtocolStep.SESSION_KEY:
             return replace(delivery, wrapped_key=_flipped(delivery.wrapped_key))
-        case Step.BATCH:
+        case ProtocolStep.BATCH:
             first = replace(first, sealed=_flipped(first.sealed))
-        case Step.HASH:
+        case ProtocolStep.HASH:
             first = replace(first, digest=Digest(_flipped(first.digest)))
-        case Step.SIGNATURE:
+        case ProtocolStep.SIGNATURE:
             first = replace(first, signature=_flipped(first.signature))
-        case Step.CERTIFICATE | Step.MODEL | None:
+        case ProtocolStep.CERTIFICATE | ProtocolStep.MODEL | None:
             pass
     return replace(delivery, batches=(first, *rest))
 

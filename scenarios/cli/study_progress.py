@@ -3,10 +3,10 @@
 from ..studies.axes import named
 from ..studies.coordinate import Progress
 from ..studies.family import Cell, Family
-from ..studies.plan import Plan
+from ..studies.plan import StudyPlan
 from ..studies.statistics import probes_max
 from ..studies.stopping import rule_of
-from ..studies.work import Climb, Job, Search, Source
+from ..studies.work import Job, SafetyThresholdSearch, Search, Source
 from .bar import Bar
 
 LINE_COUNT_MAX = 60
@@ -16,7 +16,7 @@ LINE_COUNT_MAX = 60
 class StudyProgress(Progress):
     """Counts replications, weighed by what they cost, and says what is found."""
 
-    def __init__(self, plan: Plan, progress: Bar) -> None:
+    def __init__(self, plan: StudyPlan, progress: Bar) -> None:
         self._progress = progress
         self._done_of: dict[int, float] = {}
         self._expected = {each.number: _expected(plan, each) for each in plan.families}
@@ -49,7 +49,7 @@ class StudyProgress(Progress):
     def source(self, source: Source) -> None:
         """What was to be found out is."""
         family = source.family
-        if isinstance(source, Search | Climb):
+        if isinstance(source, Search | SafetyThresholdSearch):
             before = self._done_of.get(family.number, 0.0)
             self._progress.update(self._task, advance=self._expected[family.number] - before)
             self._done_of[family.number] = self._expected[family.number]
@@ -61,7 +61,7 @@ class StudyProgress(Progress):
             self._progress.tell(f"{where}: {what}" if where else what)
 
 
-def _found(search: Search | Climb) -> str:
+def _found(search: Search | SafetyThresholdSearch) -> str:
     counts = search.family.counts or ()
     if isinstance(search, Search) and search.undecided:
         return "not decided within the replications"
@@ -80,7 +80,7 @@ def _weight(cell: Cell) -> float:
     return float(len(cell.task.scenario.hospitals) ** 2)
 
 
-def _expected(plan: Plan, family: Family) -> float:
+def _expected(plan: StudyPlan, family: Family) -> float:
     """What a family will cost, about."""
     rule = rule_of(family)
     counts = family.counts or (0,)
@@ -89,7 +89,7 @@ def _expected(plan: Plan, family: Family) -> float:
     return float(cells * each) * len(family.task.scenario.hospitals) ** 2
 
 
-def _result_count(plan: Plan) -> int:
+def _result_count(plan: StudyPlan) -> int:
     if plan.families[0].bisects:
         return len(plan.families)
     return sum(len(family.counts or (0,)) for family in plan.families)

@@ -27,7 +27,7 @@ class Found(Generic[CaseT_co]):
 
 
 @dataclass(frozen=True, slots=True)
-class Trace:
+class CaseTrace:
     """What happened in one case."""
 
     lines: tuple[str, ...]

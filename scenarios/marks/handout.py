@@ -20,7 +20,7 @@ from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 from tclearn.ledger.storage.durability import read_regular
 
-from ..runs.models import Recorded, voting_keys
+from ..runs.models import RecordedModel, voting_keys
 from .errors import CardError, MarkError
 from .statements import STATEMENT_SIZE_MAX, checked, stated
 
@@ -53,7 +53,7 @@ class Card:
 
 def card(
     files: Mapping[str, bytes],
-    source: Recorded,
+    source: RecordedModel,
     member: NodeId | None,
     node: NodeId,
     key: PrivateKey,

@@ -17,7 +17,7 @@ from tclearn.fl.prepared import preprocessing
 from tclearn.fl.training.numerics import pin
 
 from ..coalition.founding import voting_key
-from ..runs.models import Recorded, recorded_model
+from ..runs.models import RecordedModel, recorded_model
 from ..runs.recorded import unpacked, with_data
 from ..scenario.data import divided
 from ..scenario.streams import stream_seed
@@ -198,7 +198,7 @@ def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
 
 def _write(
     files: Mapping[Path, bytes],
-    source: Recorded,
+    source: RecordedModel,
     member: NodeId | None,
     node: NodeId,
     key: PrivateKey,
@@ -210,7 +210,7 @@ def _write(
     write_new({**files, card_of(next(iter(files))): said})
 
 
-def _member(name: str, source: Recorded) -> NodeId:
+def _member(name: str, source: RecordedModel) -> NodeId:
     """Return a member by name.
 
     Raises:

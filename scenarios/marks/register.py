@@ -19,7 +19,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
 from tclearn.ledger.storage.durability import open_regular, replace_file
 
-from ..runs.models import Recorded
+from ..runs.models import RecordedModel
 from .errors import MarkError
 from .statements import STATEMENT_SIZE_MAX, checked, stated
 
@@ -52,7 +52,7 @@ class Registration:
     """SHA-256 of the marked file, in hexadecimal."""
 
 
-def registrations(run: Path, source: Recorded) -> tuple[Registration, ...]:
+def registrations(run: Path, source: RecordedModel) -> tuple[Registration, ...]:
     """Read the register of a run; without a file there are none.
 
     Raises:
@@ -62,7 +62,7 @@ def registrations(run: Path, source: Recorded) -> tuple[Registration, ...]:
 
 
 def register(
-    run: Path, source: Recorded, entry: Registration, node: NodeId, key: PrivateKey
+    run: Path, source: RecordedModel, entry: Registration, node: NodeId, key: PrivateKey
 ) -> Registration:
     """Add a line to the register of a run.
 
@@ -98,7 +98,7 @@ def register(
     return Registration(number, entry.role, entry.name, entry.key, entry.height, entry.model)
 
 
-def _read(run: Path, source: Recorded) -> tuple[tuple[Registration, ...], bytes, Digest]:
+def _read(run: Path, source: RecordedModel) -> tuple[tuple[Registration, ...], bytes, Digest]:
     """The registrations, the lines, and the digest that the next one names."""
     path = run / MARKS_FOLDER / REGISTER_FILE
     last, found, lines = source.chain.chain_id, list[Registration](), b""
@@ -117,7 +117,9 @@ def _read(run: Path, source: Recorded) -> tuple[tuple[Registration, ...], bytes,
     return tuple(found), lines, last
 
 
-def _registration(line: bytes, number: int, previous: Digest, source: Recorded) -> Registration:
+def _registration(
+    line: bytes, number: int, previous: Digest, source: RecordedModel
+) -> Registration:
     _, subject, said = checked(line, _KIND, source.keys)
     if said.get("previous") != previous.hex() or said.get("number") != number:
         raise MarkError("a line before it was changed, added or removed")

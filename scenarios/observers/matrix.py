@@ -34,7 +34,7 @@ TOGETHER_MAX: Final = 8
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class ObserverRow:
     """One row: what an observer has, of what there is."""
 
     observer: str
@@ -57,7 +57,7 @@ class Seen:
 class Matrix:
     """Who sees what."""
 
-    rows: tuple[Seen, ...]
+    rows: tuple[ObserverRow, ...]
     """By observer."""
     sums: int
     """Sums that anybody opened."""
@@ -133,10 +133,10 @@ def matrix_of(
     everybody = Knowledge(coalition, frozenset(nodes), epochs)
     all_of_them = _knowledge(tap, everybody, tap.session_of)[0]
 
-    def row(name: str, known: Knowledge, read_ppm: int = 0) -> Seen:
+    def row(name: str, known: Knowledge, read_ppm: int = 0) -> ObserverRow:
         others = {each for each in all_of_them.handed_in if each[1] not in known.own}
         opened = len(known.updates & others)
-        return Seen(
+        return ObserverRow(
             observer=name,
             updates=opened,
             updates_of=len(others),

@@ -29,7 +29,7 @@ _ROLES: Final[dict[RecordType, Role]] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Read:
+class StoredBlock:
     """One block."""
 
     block: Block
@@ -42,7 +42,7 @@ class Replica:
     """The blocks of one replica in order, up to the first that cannot be read."""
 
     name: str
-    blocks: tuple[Read, ...]
+    blocks: tuple[StoredBlock, ...]
 
 
 def read_replica(run: Path) -> Replica | None:
@@ -55,13 +55,13 @@ def read_replica(run: Path) -> Replica | None:
     return Replica(directory.name, blocks) if blocks else None
 
 
-def _blocks(directory: Path) -> Iterator[Read]:
+def _blocks(directory: Path) -> Iterator[StoredBlock]:
     try:
         for record in read_records(directory):
             if isinstance(record, TornTail):
                 return
             block, core_hash = decode_block(record.payload)
-            yield Read(block, core_hash, len(record.payload))
+            yield StoredBlock(block, core_hash, len(record.payload))
     except (StoreError, Violation):
         return  # the audit says what is wrong with it
 
@@ -103,7 +103,7 @@ def blocks_table(replica: Replica) -> Table:
     )
 
 
-def _row(read: Read) -> tuple[Text, ...]:
+def _row(read: StoredBlock) -> tuple[Text, ...]:
     core, verdicts = read.block.core, read.block.seal.verdicts
     accepting = sum(each.accept for each in verdicts)
     return (

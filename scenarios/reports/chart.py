@@ -17,7 +17,7 @@ Symbol: TypeAlias = Literal["circle", "cross", "diamond", "square"]
 
 
 @dataclass(frozen=True, slots=True)
-class Axis:
+class ChartAxis:
     """One axis of a figure."""
 
     title: str
@@ -79,9 +79,9 @@ class LineChart:
     """What it shows, in a few words."""
     about: str
     """What it shows and how to read it, in a sentence or two."""
-    x: Axis
+    x: ChartAxis
     """The horizontal axis."""
-    y: Axis
+    y: ChartAxis
     """The vertical axis."""
     lines: tuple[Line, ...]
     """What is drawn."""
@@ -117,9 +117,9 @@ class BarChart:
     """What it shows, in a few words."""
     about: str
     """What it shows and how to read it."""
-    x: Axis
+    x: ChartAxis
     """The axis of the categories."""
-    y: Axis
+    y: ChartAxis
     """The axis of the lengths."""
     categories: tuple[Place, ...]
     """What the bars stand for."""
@@ -141,9 +141,9 @@ class HeatMap:
     """What it shows, in a few words."""
     about: str
     """What it shows and how to read it."""
-    x: Axis
+    x: ChartAxis
     """The axis of the columns."""
-    y: Axis
+    y: ChartAxis
     """The axis of the rows, the first one on top."""
     columns: tuple[str, ...]
     """Names of the columns."""
@@ -151,7 +151,7 @@ class HeatMap:
     """Names of the rows."""
     values: tuple[tuple[float | None, ...], ...]
     """By row and column; None is a gap."""
-    unit: Axis
+    unit: ChartAxis
     """What the colour measures."""
     marks: tuple[tuple[str, ...], ...] = ()
     """What is written on each cell; empty where nothing is."""
@@ -160,7 +160,7 @@ class HeatMap:
 
 
 @dataclass(frozen=True, slots=True)
-class Point:
+class GraphNode:
     """A node of a graph."""
 
     name: str
@@ -189,7 +189,7 @@ class Graph:
     """What it shows, in a few words."""
     about: str
     """What it shows and how to read it."""
-    points: tuple[Point, ...]
+    points: tuple[GraphNode, ...]
     """The nodes."""
     edges: tuple[tuple[int, int], ...]
     """From which node to which, by their numbers."""

@@ -33,7 +33,7 @@ STEPS_MAX = 200_000
 
 
 @dataclass(frozen=True, slots=True)
-class Recorded:
+class LedgerCounts:
     """What the reference replica of a run holds, counted."""
 
     replica: str
@@ -71,7 +71,7 @@ class Recorded:
 
 
 @dataclass(frozen=True, slots=True)
-class Traffic:
+class TrafficTotals:
     """What went over the wire, in bytes: all, and what whoever taps a link can read."""
 
     size_bytes: Mapping[str, int]
@@ -90,11 +90,11 @@ class Traffic:
 class Measured:
     """The measurements behind the radar and the table of principles."""
 
-    recorded: Recorded | None
+    recorded: LedgerCounts | None
     """None where no replica holds a genesis."""
     audit: AuditReport
     """Levels L0 to L3."""
-    traffic: Traffic | None
+    traffic: TrafficTotals | None
     """None where the run wrote no tables."""
     tolerated_count: int | None
     """How many hospitals may fail or lie, whichever they are; None if not settled in time."""
@@ -171,14 +171,14 @@ def tolerated_count(scenario: Scenario) -> int | None:
     return max(0, min(sizes, default=len(scenario.hospitals)) - 1)
 
 
-def _traffic(run: RunResult) -> tuple[Traffic | None, int | None]:
+def _traffic(run: RunResult) -> tuple[TrafficTotals | None, int | None]:
     try:
         stages = run.stages
     except ReportError:
         return None, None
     sent = stages[stages["kind"] == "sending"].groupby("stage")[["size_bytes", "clear_bytes"]].sum()
     size, clear = ({str(k): int(v) for k, v in sent[name].items()} for name in sent)
-    return Traffic(size, clear), int(stages["busy_us"].sum())
+    return TrafficTotals(size, clear), int(stages["busy_us"].sum())
 
 
 def _invariants(run: RunResult) -> Mapping[str, Status]:
@@ -190,7 +190,7 @@ def _invariants(run: RunResult) -> Mapping[str, Status]:
     }
 
 
-def _recorded(run: RunResult) -> Recorded | None:
+def _recorded(run: RunResult) -> LedgerCounts | None:
     """Count along the reference replica as far as its chain is sound."""
     directory = reference_of(run.path).directory
     count = _Count()
@@ -257,13 +257,13 @@ class _Count:
             if each.node in witnesses:
                 self._signatures[witnesses[each.node].algorithm.value] += 1
 
-    def result(self, replica: str) -> Recorded | None:
+    def result(self, replica: str) -> LedgerCounts | None:
         """What was counted; None where there was no genesis."""
         if self._state is None:
             return None
         members = {node for each in self._state.memberships for node in each.nodes}
         committed = {each.node for each in self._state.genesis.data.hospitals}
-        return Recorded(
+        return LedgerCounts(
             replica,
             self._counts["blocks"],
             len(members),

@@ -14,7 +14,7 @@ from tclearn.ledger.audit import Judgement
 from ..runs.norm_proofs import rule_words
 from ..scenario.units import PPM
 from ..text.words import duration, size
-from .measured import Measured, Recorded
+from .measured import LedgerCounts, Measured
 
 Cover = Literal["covered", "partly", "uncovered"]
 
@@ -253,7 +253,7 @@ def _fairness(measured: Measured, tolerated_loss_ppm: int) -> tuple[Check, ...]:
     )
 
 
-def _evenness(recorded: Recorded | None, tolerated_loss_ppm: int) -> Check:
+def _evenness(recorded: LedgerCounts | None, tolerated_loss_ppm: int) -> Check:
     asks = "the model serves no hospital much worse than the others"
     scores = {} if recorded is None else recorded.local_scores
     if not scores:

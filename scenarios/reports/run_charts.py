@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from ..runs.results import RunResult
 from ..text.parts import Role
 from ..text.words import duration, percent, plural, size
-from .chart import Axis, Band, BarChart, Bars, HeatMap, Line, LineChart
+from .chart import Band, BarChart, Bars, ChartAxis, HeatMap, Line, LineChart
 from .page_parts import Part
 from .palette import series
 from .setup_part import bands
@@ -61,8 +61,8 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
         "accuracy",
         "Score of each candidate on G",
         f"The score is {run.scenario.validation.score}. The line is the model in force.",
-        Axis("round", whole=True),
-        Axis("score on G", percent=True),
+        ChartAxis("round", whole=True),
+        ChartAxis("score on G", percent=True),
         tuple(line for line in lines if line.x),
         spans,
     )
@@ -104,8 +104,8 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
         "loss",
         "Loss of each candidate on G",
         "Cross entropy on a logarithmic scale. An infinite loss is a gap.",
-        Axis("round", whole=True),
-        Axis("cross entropy", log=True),
+        ChartAxis("round", whole=True),
+        ChartAxis("cross entropy", log=True),
         tuple(line for line in lines if line.x),
         spans,
     )
@@ -151,12 +151,12 @@ def _scores(
         f"Scores on {letter}",
         f"Each hospital's measurement on {letter}, {whose}. A cross marks a refusal, a gap a "
         "score that was not measured.",
-        Axis("round"),
-        Axis(""),
+        ChartAxis("round"),
+        ChartAxis(""),
         tuple(map(str, slots)),
         tuple(hospitals),
         tuple(map(tuple, values)),
-        Axis("score", min(0.5, *known) if known else 0.0, 1.0, percent=True),
+        ChartAxis("score", min(0.5, *known) if known else 0.0, 1.0, percent=True),
         tuple(
             tuple("✕" if (slot, hospital) in refused else "" for slot in slots)
             for hospital in hospitals
@@ -213,8 +213,8 @@ def _votes(run: RunResult) -> BarChart:
         "votes",
         "Verdicts per round",
         "The verdicts in each record. A record may be sealed before all verdicts have arrived.",
-        Axis("height", whole=True),
-        Axis("verdicts"),
+        ChartAxis("height", whole=True),
+        ChartAxis("verdicts"),
         heights,
         (
             Bars("for", tuple(map(int, rounds["accept_count"])), "accepted", notes),
@@ -264,8 +264,8 @@ def _latency(run: RunResult) -> LineChart:
         "latency",
         "Latency per round",
         "Simulated time between two records: training, validation and agreement.",
-        Axis("height", whole=True),
-        Axis("milliseconds", low=0),
+        ChartAxis("height", whole=True),
+        ChartAxis("milliseconds", low=0),
         tuple(lines),
         bands(run.scenario, rounds),
     )
@@ -295,12 +295,14 @@ def _between(run: RunResult) -> HeatMap:
         "bytes-between",
         "Bytes between hospitals",
         f"In all {plural(int(table['message_count'].sum()), 'message')}, {size(total)}.",
-        Axis("to"),
-        Axis("from"),
+        ChartAxis("to"),
+        ChartAxis("from"),
         tuple(names),
         tuple(names),
         tuple(values),
-        Axis("megabytes", 0.0, max([*filter(None, (each for row in values for each in row)), 0.0])),
+        ChartAxis(
+            "megabytes", 0.0, max([*filter(None, (each for row in values for each in row)), 0.0])
+        ),
         notes=tuple(notes),
     )
 
@@ -332,8 +334,8 @@ def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart
         f"stages-{kind}",
         title,
         about,
-        Axis(""),
-        Axis(unit),
+        ChartAxis(""),
+        ChartAxis(unit),
         names,
         (bars,),
         lying=True,

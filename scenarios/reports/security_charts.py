@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from ..text.parts import Role, Span, Table
-from .chart import Axis, BarChart, Bars
+from .chart import BarChart, Bars, ChartAxis
 from .dimensions import Dimension, dimensions
 from .measured import Measured
 from .page_parts import Part
@@ -35,8 +35,8 @@ def _bars(found: tuple[Dimension, ...]) -> BarChart:
         "dimensions",
         "Six measures of security",
         "100 % is the best possible value. A missing bar was not measured.",
-        Axis(""),
-        Axis("", 0.0, 1.0, percent=True),
+        ChartAxis(""),
+        ChartAxis("", 0.0, 1.0, percent=True),
         tuple(each.name for each in found),
         (Bars("this run", tuple(each.value for each in found), "global", notes),),
         lying=True,

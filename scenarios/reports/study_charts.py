@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from .chart import Axis, BarChart, Bars, Chart, HeatMap, Line, LineChart
+from .chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
 from .page_parts import Part
 from .palette import series
 from .study_axes import (
@@ -58,7 +58,7 @@ def _rates(
             continue
         name = line_name(lines, value) or "measured"
         places = tuple(_share(each, results) if share else each["axes"][FAULTY] for each in found)
-        drawn.append(_measured(name, places, found, Scale(1.0, Axis("")), number))
+        drawn.append(_measured(name, places, found, Scale(1.0, ChartAxis("")), number))
         # Theory that is sure of each cell would lie under the measurement: its step stands beside.
         steps = _theory_step(results, point, share, number, drawn) if _is_sure(found) else []
         drawn += steps or _theory_of(places, found, number, drawn)
@@ -69,12 +69,12 @@ def _rates(
         "rates",
         titled(f"How often {of} holds", where, results),
         "Lines between points only guide the eye.",
-        Axis(
+        ChartAxis(
             "share of faulty hospitals" if share else "faulty hospitals",
             percent=share,
             whole=not share,
         ),
-        Axis("rate", -0.03, 1.05, percent=True),
+        ChartAxis("rate", -0.03, 1.05, percent=True),
         tuple(drawn),
     )
 
@@ -221,7 +221,7 @@ def _estimates(results: Results, where: Where, along: str, lines: str | None) ->
         "estimates",
         titled(_asked(results), where, results),
         _about(results),
-        Axis(along, whole=_are_counts(results, along)),
+        ChartAxis(along, whole=_are_counts(results, along)),
         scale.axis,
         tuple(drawn),
     )
@@ -264,7 +264,7 @@ def _estimate_bars(results: Results, where: Where, along: str, lines: str | None
         "estimates",
         titled(_asked(results), where, results),
         _about(results),
-        Axis(along),
+        ChartAxis(along),
         scale.axis,
         tuple(map(value_words, categories)),
         tuple(drawn),
@@ -328,17 +328,17 @@ def _heat_map(results: Results, where: Where, along: str, down: str) -> Chart | 
         notes.append(tuple(_estimate_note(value_words(row), c) if c else "" for c in cells))
         marks.append(tuple(scale.words(c["estimate"]["value"]) if c else "" for c in cells))
     unit = (
-        Axis(scale.axis.title, scale.axis.low, min(scale.axis.high or 1.0, 1.0))
+        ChartAxis(scale.axis.title, scale.axis.low, min(scale.axis.high or 1.0, 1.0))
         if (scale.axis.low is not None)
         else scale.axis
     )
-    unit = Axis(unit.title, unit.low, unit.high, percent=scale.axis.percent)
+    unit = ChartAxis(unit.title, unit.low, unit.high, percent=scale.axis.percent)
     return HeatMap(
         "heat",
         titled(_asked(results), where, results),
         "The same estimates over two axes.",
-        Axis(along),
-        Axis(down),
+        ChartAxis(along),
+        ChartAxis(down),
         tuple(map(value_words, columns)),
         tuple(map(value_words, rows)),
         tuple(values),

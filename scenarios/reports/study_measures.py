@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..studies.measures import MEASURES
-from .chart import Axis
+from .chart import ChartAxis
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,7 +14,7 @@ class Scale:
 
     factor: float
     """What a value is multiplied by."""
-    axis: Axis
+    axis: ChartAxis
     """The axis."""
 
     def of(self, value: float | None) -> float | None:
@@ -33,16 +33,16 @@ def scale_of(measure: str | None, kind: str) -> Scale:
     known = MEASURES.get(measure or "")
     name = words_of(measure)
     if kind in ("rate", "threshold") or (known is not None and known.kind == "status"):
-        return Scale(1.0, Axis(f"rate of {name}", 0.0, 1.02, percent=True))
+        return Scale(1.0, ChartAxis(f"rate of {name}", 0.0, 1.02, percent=True))
     match "" if known is None else known.unit:
         case "us":
-            return Scale(1e-3, Axis(f"{name}, milliseconds"))
+            return Scale(1e-3, ChartAxis(f"{name}, milliseconds"))
         case "ppm":
-            return Scale(1e-6, Axis(name, percent=True))
+            return Scale(1e-6, ChartAxis(name, percent=True))
         case "bytes":
-            return Scale(1e-6, Axis(f"{name}, megabytes"))
+            return Scale(1e-6, ChartAxis(f"{name}, megabytes"))
         case unit:
-            return Scale(1.0, Axis(f"{name}, {unit}" if unit else name))
+            return Scale(1.0, ChartAxis(f"{name}, {unit}" if unit else name))
 
 
 def words_of(measure: str | None) -> str:

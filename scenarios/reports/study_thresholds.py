@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from .chart import Axis, BarChart, Bars, Chart, Line, LineChart
+from .chart import BarChart, Bars, Chart, ChartAxis, Line, LineChart
 from .page_parts import Part
 from .palette import series
 from .study_axes import (
@@ -80,8 +80,8 @@ def _threshold_lines(results: Results, where: Where, lines: str | None) -> Chart
         "thresholds",
         titled("Share of faulty hospitals that is tolerated", where, results),
         "Points are measured by simulation, dashed lines computed from the quorum sets.",
-        Axis("hospitals", whole=True),
-        Axis("greatest tolerated share", 0.0, max(0.5, most) * 1.08, percent=True),
+        ChartAxis("hospitals", whole=True),
+        ChartAxis("greatest tolerated share", 0.0, max(0.5, most) * 1.08, percent=True),
         (*drawn, third),
     )
 
@@ -105,8 +105,8 @@ def _threshold_bars(results: Results) -> Chart | None:
         "thresholds",
         "Faulty hospitals that are tolerated",
         "Measured by simulation, with theory for comparison.",
-        Axis(""),
-        Axis("greatest tolerated number", whole=True),
+        ChartAxis(""),
+        ChartAxis("greatest tolerated number", whole=True),
         names,
         (
             Bars("located", tuple(each["located"] for each in found), "series-1"),

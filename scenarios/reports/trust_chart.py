@@ -14,7 +14,7 @@ from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
 from ..text.parts import Role, Table
 from .blocks import Replica, excluded
-from .chart import Graph, Point, Symbol
+from .chart import Graph, GraphNode, Symbol
 
 FORCES_MAX: Final = 150
 """The most nodes that are laid out by whom they trust; more stand on a circle."""
@@ -74,7 +74,7 @@ def trust_chart(
         notes += [f"convicted: {convicted[hospital]}"] if hospital in convicted else []
         notes += [f"quarantined: {quarantined[hospital]}"] if hospital in quarantined else []
         notes += [f"the audit: {each.code}" for each in charged if each.node == hospital]
-        points.append(Point(hospital, x, y, words, role, symbol, "\n".join(notes)))
+        points.append(GraphNode(hospital, x, y, words, role, symbol, "\n".join(notes)))
     return Graph(
         "trust",
         "Trust graph",

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Recorded:
+class RecordedModel:
     """The model that a run's ledger records, and the chain that says so."""
 
     file: bytes
@@ -46,7 +46,7 @@ def voting_keys(chain: ChainState) -> Mapping[NodeId, PublicKey]:
     return {each.node: each.voting_key for each in chain.genesis.members}
 
 
-def recorded_model(run: Path, height: int | None = None) -> Recorded:
+def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
     """Return the model that was last accepted, up to a height if one is given.
 
     Raises:
@@ -68,7 +68,7 @@ def recorded_model(run: Path, height: int | None = None) -> Recorded:
     if found is None or (height is not None and found.height < height):
         reached = "is empty" if found is None else f"ends at height {found.height}"
         raise ReportError(f"{replica} {reached}; give a height that it has")
-    return Recorded(BlobStore(run / BLOBS_FOLDER).get(found.model.file), accepted, found)
+    return RecordedModel(BlobStore(run / BLOBS_FOLDER).get(found.model.file), accepted, found)
 
 
 def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "Prepared":

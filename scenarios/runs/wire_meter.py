@@ -14,7 +14,7 @@ from ..coalition.founding import Coalition
 from ..errors import SimulationError
 from ..scenario.scenario import Scenario
 from .summary import WireBytes
-from .wiretap import Frame, Wiretap, readable
+from .wiretap import WireFrame, Wiretap, readable
 
 
 class WireMeter(Wiretap):
@@ -36,7 +36,7 @@ class WireMeter(Wiretap):
         except (EncodingError, SimulationError):  # above 64 MiB, or of a user's protocol
             self.counted = None
 
-    def record(self, frame: Frame) -> None:
+    def record(self, frame: WireFrame) -> None:
         """Count a frame."""
         if self.counted is None:
             return

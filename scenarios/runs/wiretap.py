@@ -46,7 +46,7 @@ Content: TypeAlias = Mapping[str, Value]
 
 
 @dataclass(frozen=True, slots=True)
-class Frame:
+class WireFrame:
     """One message on the wire."""
 
     sender: str
@@ -90,7 +90,7 @@ class Wiretap:
             keys: The voting keys of the hospitals, which sign handshakes.
             suite: What messages are sealed by; None where they are not.
         """
-        self.frames: list[Frame] = []
+        self.frames: list[WireFrame] = []
         """In the order in which they were sent."""
         self.exchanges: dict[tuple[str, str], Exchange] = {}
         """By the two instances, sorted."""
@@ -116,9 +116,9 @@ class Wiretap:
             key = self._secret("message", self._sent_count)
             body, records = seal_for_all(senders, _MESSAGE, body, key)
         self._sent_count += 1
-        self.record(Frame(sender, receivers, body, records))
+        self.record(WireFrame(sender, receivers, body, records))
 
-    def record(self, frame: Frame) -> None:
+    def record(self, frame: WireFrame) -> None:
         """Keep a frame."""
         self.frames.append(frame)
 
@@ -164,9 +164,9 @@ class Wiretap:
 
 
 def readable(
-    frames: Sequence[Frame],
+    frames: Sequence[WireFrame],
     session: Callable[[str, str], SessionKeys | None],
-) -> Iterator[tuple[Frame, Content]]:
+) -> Iterator[tuple[WireFrame, Content]]:
     """Yield what an observer can read, each message with its frame.
 
     Args:

@@ -10,11 +10,11 @@ from dataclasses import dataclass
 
 from ..system.workers import POLL_S
 from .axes import named
-from .cell import Answer, check_versions, versions
+from .cell import BatchResult, check_versions, versions
 from .engines.engine import Engine
 from .errors import StudyError
 from .family import Cell
-from .plan import Plan
+from .plan import StudyPlan
 from .store import StudyDirectory
 from .work import Batch, Job, Source, job_of, sources_of
 
@@ -55,7 +55,7 @@ class _Flight:
 
 
 def carry_out(
-    plan: Plan,
+    plan: StudyPlan,
     directory: StudyDirectory,
     identity: str,
     engine: Engine,
@@ -86,7 +86,7 @@ class _Coordinator:
     """What is open, and what is in flight."""
 
     def __init__(
-        self, plan: Plan, directory: StudyDirectory, identity: str, progress: Progress
+        self, plan: StudyPlan, directory: StudyDirectory, identity: str, progress: Progress
     ) -> None:
         self._plan = plan
         self._directory = directory
@@ -95,7 +95,7 @@ class _Coordinator:
         self._versions = versions(plan.study.fidelity)
         self._sources = sources_of(plan.families)
         self._open: list[_Open] = []
-        self._flights: dict[Future[Answer], _Flight] = {}
+        self._flights: dict[Future[BatchResult], _Flight] = {}
 
     def run(self, engine: Engine, stop: Callable[[], bool]) -> bool:
         while True:
@@ -183,7 +183,7 @@ class _Coordinator:
             if future.done() and not future.cancelled() and future.exception() is None:
                 self._directory.keep(flight.job.cell, self._identity, future.result().lines)
 
-    def _take(self, flight: _Flight, answer: Answer) -> None:
+    def _take(self, flight: _Flight, answer: BatchResult) -> None:
         job = flight.job
         # A worker may have joined a cluster just now.
         check_versions("a worker", answer.versions, self._versions)
@@ -199,7 +199,7 @@ class _Coordinator:
         else:
             flight.owner.job = following
 
-    def _failed(self, engine: Engine, future: "Future[Answer]", flight: _Flight) -> None:
+    def _failed(self, engine: Engine, future: "Future[BatchResult]", flight: _Flight) -> None:
         if engine.survives(future):
             if not flight.job.done:
                 again = engine.submit(flight.job.cell.task, flight.batch.first, flight.batch.count)
@@ -215,6 +215,6 @@ class _Coordinator:
         raise error
 
 
-def sources(plan: Plan) -> Iterator[Source]:
+def sources(plan: StudyPlan) -> Iterator[Source]:
     """Yield all that a study finds out, in order."""
     return sources_of(plan.families)

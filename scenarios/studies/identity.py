@@ -15,7 +15,7 @@ from ..scenario.load import FILE_SIZE_MAX, FILES
 from ..scenario.own_code import content
 from ..scenario.own_names import file_part
 from .cell import versions
-from .plan import Plan
+from .plan import StudyPlan
 from .source import CALIBRATION_SUFFIXES, resolved
 
 _LABEL: Final = "tclearn/study/v1"
@@ -28,7 +28,7 @@ _SUFFIXES: Final = tuple(
 )
 
 
-def identity_of(plan: Plan) -> str:
+def identity_of(plan: StudyPlan) -> str:
     """Return the identity of a study, in hexadecimal digits.
 
     Raises:

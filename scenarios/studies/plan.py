@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class StudyPlan:
     """A study, ready to run."""
 
     file: StudyFile
@@ -52,7 +52,7 @@ class Plan:
         return self.kind == "threshold"
 
 
-def plan(file: StudyFile) -> Plan:
+def plan(file: StudyFile) -> StudyPlan:
     """Check every cell of a study.
 
     Raises:
@@ -80,7 +80,7 @@ def plan(file: StudyFile) -> Plan:
     if counts:
         axes.append((FAULTY_AXIS, tuple(counts)))
     check_expectations(file.study.expect, axes, file)
-    return Plan(file, kind, families, tuple(axes))
+    return StudyPlan(file, kind, families, tuple(axes))
 
 
 def _reader(file: StudyFile) -> "Read | None":

@@ -23,7 +23,7 @@ from .engines.choice import choose
 from .engines.engine import EngineName, WorkersLost
 from .errors import StudyError
 from .identity import differences, identity_of
-from .plan import Plan
+from .plan import StudyPlan
 from .results import StudyResults
 from .source import parse, resolved, resolved_yaml
 from .store import (
@@ -68,7 +68,7 @@ class StudyRecord:
 
 
 def run_study(
-    planned: Plan,
+    planned: StudyPlan,
     out: Path | None = None,
     *,
     resume: bool = False,
@@ -161,7 +161,7 @@ def _restart(out: Path | None, repeat: str) -> str:
     return f"{repeat} --out {shell_word(str(free))}"
 
 
-def _resumed(out: Path | None, planned: Plan, record: StudyRecord) -> StudyDirectory:
+def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> StudyDirectory:
     """Find and lock the directory that holds this study."""
     refusal = None
     for directory in existing(out, STUDIES_FOLDER, record.study):
@@ -182,7 +182,7 @@ def _resumed(out: Path | None, planned: Plan, record: StudyRecord) -> StudyDirec
     )
 
 
-def _difference(path: Path, stored: dict[str, Any], planned: Plan) -> str:
+def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
     """Describe the first difference between a stored study and this one."""
     there, here = stored.get("environment"), versions(planned.study.fidelity)
     for name, before, now in differences(there if isinstance(there, dict) else {}, here):

@@ -8,7 +8,7 @@ from .estimates import Rows, cell_result
 from .family import Cell
 from .findings import judged
 from .guarantees import Breach, breaches, unmet
-from .plan import Plan
+from .plan import StudyPlan
 from .store import StudyDirectory
 from .thresholds import Seen, seen, threshold_result
 
@@ -18,7 +18,7 @@ def _rows(directory: StudyDirectory, cell: Cell, identity: str) -> Rows | None:
     return None if lines is None else [json.loads(line) for line in lines]
 
 
-def summarise(plan: Plan, directory: StudyDirectory, identity: str) -> dict[str, Any]:
+def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> dict[str, Any]:
     """Return what ``results.json`` says.
 
     Raises:

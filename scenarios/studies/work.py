@@ -163,7 +163,7 @@ class Search:
 
 
 @dataclass(slots=True)
-class Climb:
+class SafetyThresholdSearch:
     """With how many faulty hospitals safety is violated first: one number after the other."""
 
     family: Family
@@ -189,7 +189,7 @@ def sources_of(families: tuple[Family, ...]) -> Iterator[Source]:
         if family.bisects:
             yield Search(family)
         elif family.climbs:
-            yield Climb(family)
+            yield SafetyThresholdSearch(family)
         else:
             for cell in family.cells():
                 yield Plain(family, cell)

@@ -14,7 +14,7 @@ from tclearn.consensus.quorums.analysis import Minimum
 from tclearn.consensus.quorums.sets import nodes_of
 from tclearn.crypto.keys.identity import NodeId
 
-from ..reports.chart import Graph, Point, Symbol
+from ..reports.chart import Graph, GraphNode, Symbol
 from ..reports.document import render
 from ..reports.page_parts import Page, Section, Verdict
 from ..reports.trust_player import NODES_MAX, TrustPart
@@ -120,7 +120,7 @@ def _graph(report: QuorumAnalysis) -> Graph:
     members = {each.node: each for each in report.graph.members}
     places = dict(_places(report))
     points = tuple(
-        Point(names[node], x, y, *_KINDS[_kind(report, node)], note=_note(members[node]))
+        GraphNode(names[node], x, y, *_KINDS[_kind(report, node)], note=_note(members[node]))
         for node, (x, y) in places.items()
     )
     number = {node: index for index, node in enumerate(places)}

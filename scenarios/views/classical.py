@@ -3,29 +3,29 @@
 from dataclasses import asdict
 from typing import Final
 
-from tclearn.crypto.classical import Suite
+from tclearn.crypto.classical import ClassicalSuite
 
 from ..articles.classical import SOURCES, ClassicalRun
-from ..articles.six_steps import Step
+from ..articles.six_steps import ProtocolStep
 from ..text.parts import Facts, Output, Part, Table, bad, good
 from ..text.words import percent, size
 
 _SUITES: Final = {
-    Suite.CLASSICAL: "X25519, ECDSA P-256",
-    Suite.POST_QUANTUM: "ML-KEM-768, ML-DSA-65",
+    ClassicalSuite.CLASSICAL: "X25519, ECDSA P-256",
+    ClassicalSuite.POST_QUANTUM: "ML-KEM-768, ML-DSA-65",
 }
 _STEPS: Final = {
-    Step.CERTIFICATE: ("I    certificate of the learner", "another authority"),
-    Step.SESSION_KEY: ("II   session keys", "one bit flipped"),
-    Step.BATCH: ("III  encrypted batches", "one bit flipped"),
-    Step.HASH: ("IV   hashes of the batches", "one bit flipped"),
-    Step.SIGNATURE: ("V    signatures of the hashes", "one bit flipped"),
-    Step.MODEL: ("VI   signed model", "another model and hash"),
+    ProtocolStep.CERTIFICATE: ("I    certificate of the learner", "another authority"),
+    ProtocolStep.SESSION_KEY: ("II   session keys", "one bit flipped"),
+    ProtocolStep.BATCH: ("III  encrypted batches", "one bit flipped"),
+    ProtocolStep.HASH: ("IV   hashes of the batches", "one bit flipped"),
+    ProtocolStep.SIGNATURE: ("V    signatures of the hashes", "one bit flipped"),
+    ProtocolStep.MODEL: ("VI   signed model", "another model and hash"),
 }
 """What each step sends, and how the attacker tampers with it."""
 
 
-def classical_output(cohort: str, suite: Suite, run: ClassicalRun) -> Output:
+def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> Output:
     """Show the steps, and who has read how many records."""
     rows = [
         (

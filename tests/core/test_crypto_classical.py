@@ -6,10 +6,10 @@ import pytest
 
 from tclearn.crypto.classical import (
     Authority,
+    ClassicalSuite,
     Delivery,
     Identity,
     StepError,
-    Suite,
     certified_key,
     check_model,
     deliver,
@@ -27,7 +27,7 @@ BATCHES = (b"first", b"second", b"third")
 
 
 class Cast(NamedTuple):
-    suite: Suite
+    suite: ClassicalSuite
     authority: Authority
     learner: Identity
     """Signs models."""
@@ -42,9 +42,9 @@ def identity(authority: Authority, name: str) -> Identity:
     return Identity(name, key, issue(authority, name, key.public_key(), NOW))
 
 
-@pytest.fixture(scope="module", params=list(Suite))
+@pytest.fixture(scope="module", params=list(ClassicalSuite))
 def cast(request: pytest.FixtureRequest) -> Cast:
-    suite: Suite = request.param
+    suite: ClassicalSuite = request.param
     authority = found_authority(suite, sha256(b"authority"), NOW)
     opener = suite.sealing_key(sha256(b"learner"))
     certificate = issue(authority, "learner", opener.public_key(), NOW)

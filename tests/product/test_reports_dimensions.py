@@ -9,7 +9,13 @@ import pytest
 from tclearn import load_run
 from tclearn.ledger.audit.finding import Finding as AuditFinding
 from tclearn.scenarios.reports.dimensions import Dimension, dimensions
-from tclearn.scenarios.reports.measured import Measured, Recorded, Traffic, measure, tolerated_count
+from tclearn.scenarios.reports.measured import (
+    LedgerCounts,
+    Measured,
+    TrafficTotals,
+    measure,
+    tolerated_count,
+)
 from tclearn.scenarios.reports.principles import principles
 from tclearn.scenarios.runtime.findings import Status
 from tclearn.scenarios.scenario.load import load
@@ -45,7 +51,7 @@ def of(measured: Measured, name: str) -> Dimension:
     return next(each for each in dimensions(measured) if each.name == name)
 
 
-def recorded_in(measured: Measured) -> Recorded:
+def recorded_in(measured: Measured) -> LedgerCounts:
     assert measured.recorded is not None
     return measured.recorded
 
@@ -121,14 +127,14 @@ def test_what_is_sealed_counts(plain: Measured, proven: Measured) -> None:
     """What a later version seals is seen in the tables of its runs."""
     assert plain.traffic is not None
     sealed = {**plain.traffic.clear_bytes, "model": 0}
-    found = values(replace(plain, traffic=Traffic(plain.traffic.size_bytes, sealed)))
+    found = values(replace(plain, traffic=TrafficTotals(plain.traffic.size_bytes, sealed)))
     assert found["gradient privacy"] == 1
     total = sum(plain.traffic.size_bytes.values())
     share = plain.traffic.size_bytes["model"] / total
     assert found["channel confidentiality"] == pytest.approx(share)
     assert proven.traffic is not None
     sealed = {**proven.traffic.clear_bytes, "model": 0}
-    found = values(replace(proven, traffic=Traffic(proven.traffic.size_bytes, sealed)))
+    found = values(replace(proven, traffic=TrafficTotals(proven.traffic.size_bytes, sealed)))
     assert found["gradient privacy"] == 0, "updates still travel to the leader in clear"
 
 

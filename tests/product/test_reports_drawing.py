@@ -8,23 +8,23 @@ from typing import get_args
 import pytest
 
 from tclearn.scenarios.reports.chart import (
-    Axis,
     Band,
     BarChart,
     Bars,
     Chart,
+    ChartAxis,
     Graph,
+    GraphNode,
     HeatMap,
     Line,
     LineChart,
-    Point,
 )
 from tclearn.scenarios.reports.drawing import Format, svg, write_figures
 from tclearn.scenarios.reports.palette import KINDS, PALETTE, Role
 from tclearn.scenarios.reports.vega.lines import line_chart
 from tests.product.reporting import HOSTILE
 
-X, Y = Axis("round", whole=True), Axis("score", 0.0, 1.0, percent=True)
+X, Y = ChartAxis("round", whole=True), ChartAxis("score", 0.0, 1.0, percent=True)
 LINE = Line(
     HOSTILE, (1, 2, 3), (0.5, None, 0.7), "global", low=(0.4, None, 0.6), high=(0.6, None, 0.8)
 )
@@ -36,15 +36,17 @@ BARS = (
     Bars("b", (2, 3), "rejected", low=(1, 2), high=(3, 4)),
 )
 NODES = (
-    Point(HOSTILE, 0, 0, "honest", "global", "circle", HOSTILE),
-    Point("b", 1, 1, "lies", "rejected", "cross"),
+    GraphNode(HOSTILE, 0, 0, "honest", "global", "circle", HOSTILE),
+    GraphNode("b", 1, 1, "lies", "rejected", "cross"),
 )
 CHARTS: tuple[Chart, ...] = (
     LineChart("lines", HOSTILE, HOSTILE, X, Y, (LINE, THEORY), (Band(HOSTILE, 1.5, 2),)),
-    LineChart("log", "", "", X, Axis("loss", log=True), (Line("a", (1, 2), (0.01, 900), "local"),)),
+    LineChart(
+        "log", "", "", X, ChartAxis("loss", log=True), (Line("a", (1, 2), (0.01, 900), "local"),)
+    ),
     LineChart("band", "", "", X, Y, (BAND,)),
-    BarChart("bars", "", "", X, Axis("n", whole=True), (1, 2), BARS, stacked=True),
-    BarChart("lying", "", "", Axis(""), Axis("n"), ("a", HOSTILE), BARS, lying=True),
+    BarChart("bars", "", "", X, ChartAxis("n", whole=True), (1, 2), BARS, stacked=True),
+    BarChart("lying", "", "", ChartAxis(""), ChartAxis("n"), ("a", HOSTILE), BARS, lying=True),
     HeatMap("heat", "", "", X, Y, ("1", HOSTILE), ("r",), ((0.1, None),), Y, ((HOSTILE, ""),)),
     Graph("graph", "", "", NODES, ((0, 1),)),
     Graph("nobody", "", "", (), ()),
@@ -57,7 +59,7 @@ BEGINNINGS = {"svg": b"<svg", "pdf": b"%PDF", "png": b"\x89PNG"}
 
 @pytest.mark.parametrize("name", ["\x1b[2J", "\\x1b[2J", "\0", "\ud800", "\uffff", "\\u0000"])
 def test_a_name_that_no_drawing_can_hold_does_not_end_the_program(name: str) -> None:
-    node = Point(name, 0, 0, "honest", "global", "circle", name)
+    node = GraphNode(name, 0, 0, "honest", "global", "circle", name)
     drawn = svg(Graph("graph", name, name, (node,), ()), 300)
     assert "\N{REPLACEMENT CHARACTER}" in drawn
     assert name not in drawn
@@ -66,7 +68,7 @@ def test_a_name_that_no_drawing_can_hold_does_not_end_the_program(name: str) -> 
 def test_names_along_an_axis_are_drawn_as_they_are() -> None:
     names = ("Klinik Süd", 'the "old" one', "it's")
     bars = (Bars("", (2**70, 2, 3), "accepted"),)
-    drawn = unescape(svg(BarChart("bars", "", "", Axis(""), Axis("n"), names, bars), 900))
+    drawn = unescape(svg(BarChart("bars", "", "", ChartAxis(""), ChartAxis("n"), names, bars), 900))
     assert all(name in drawn for name in names)
 
 
@@ -107,7 +109,7 @@ def test_equal_lines_all_show() -> None:
     """The first is the broadest, and the last lies on it."""
     roles: tuple[Role, ...] = ("series-1", "series-2", "series-3")
     lines = tuple(Line(role, (4, 5), (1.0, 2.0), role) for role in roles)
-    chart = LineChart("equal", "", "", Axis("hospitals", whole=True), Axis(""), lines)
+    chart = LineChart("equal", "", "", ChartAxis("hospitals", whole=True), ChartAxis(""), lines)
     marks = [each["mark"] for each in line_chart(chart)["layer"]]
     widths = [mark["strokeWidth"] for mark in marks if mark["type"] == "line"]
     sizes = [mark["size"] for mark in marks if mark["type"] == "point"]

@@ -8,12 +8,12 @@ from typing import Any
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.scenarios.studies import replication
 from tclearn.scenarios.studies.bounds.formula import AtLeast
-from tclearn.scenarios.studies.cell import Answer, replications
+from tclearn.scenarios.studies.cell import BatchResult, replications
 from tclearn.scenarios.studies.coordinate import carry_out
 from tclearn.scenarios.studies.engines.engine import Engine
 from tclearn.scenarios.studies.family import Cell
 from tclearn.scenarios.studies.identity import identity_of
-from tclearn.scenarios.studies.plan import Plan, plan
+from tclearn.scenarios.studies.plan import StudyPlan, plan
 from tclearn.scenarios.studies.source import parse
 from tclearn.scenarios.studies.store import StudyDirectory
 from tclearn.scenarios.studies.summary import summarise
@@ -62,12 +62,12 @@ class Here:
 
     capacity = 1
 
-    def submit(self, task: Task, first: int, count: int) -> "Future[Answer]":
-        done: Future[Answer] = Future()
+    def submit(self, task: Task, first: int, count: int) -> "Future[BatchResult]":
+        done: Future[BatchResult] = Future()
         done.set_result(replications(task, first, count))
         return done
 
-    def survives(self, failed: "Future[Answer]") -> bool:
+    def survives(self, failed: "Future[BatchResult]") -> bool:
         return False
 
     def close(self) -> None: ...
@@ -96,11 +96,11 @@ def convict(monkeypatch, culprits_of):
     )
 
 
-def planned(text: str = SMALL, *overrides: str) -> Plan:
+def planned(text: str = SMALL, *overrides: str) -> StudyPlan:
     return plan(parse(text, "x.yaml", overrides=overrides))
 
 
-def run(study: Plan, engine: Engine, path: Path) -> dict[str, Any]:
+def run(study: StudyPlan, engine: Engine, path: Path) -> dict[str, Any]:
     """Carry a study out in a directory, or go on with it; the results."""
     identity = identity_of(study)
     with StudyDirectory(path) as directory:

@@ -19,7 +19,7 @@ import pytest
 
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import StoreError
-from tclearn.scenarios.studies.cell import Answer, replications, versions
+from tclearn.scenarios.studies.cell import BatchResult, replications, versions
 from tclearn.scenarios.studies.coordinate import carry_out
 from tclearn.scenarios.studies.engines.choice import choose
 from tclearn.scenarios.studies.engines.engine import WorkersLost
@@ -42,11 +42,11 @@ class Shuffled:
         self.capacity = capacity
         self.computed = 0
         self._random = Random(seed)
-        self._waiting: list[tuple[Future[Answer], Task, int, int]] = []
+        self._waiting: list[tuple[Future[BatchResult], Task, int, int]] = []
         self._thread = ThreadPoolExecutor(1)
 
-    def submit(self, task: Task, first: int, count: int) -> Future[Answer]:
-        future: Future[Answer] = Future()
+    def submit(self, task: Task, first: int, count: int) -> Future[BatchResult]:
+        future: Future[BatchResult] = Future()
         self._waiting.append((future, task, first, count))
         self._thread.submit(self._compute)
         return future
@@ -56,10 +56,10 @@ class Shuffled:
         self.computed += count
         future.set_result(self.answer(task, first, count))
 
-    def answer(self, task: Task, first: int, count: int) -> Answer:
+    def answer(self, task: Task, first: int, count: int) -> BatchResult:
         return replications(task, first, count)
 
-    def survives(self, failed: Future[Answer]) -> bool:
+    def survives(self, failed: Future[BatchResult]) -> bool:
         return False
 
     def close(self) -> None:
@@ -155,9 +155,9 @@ def test_workers_that_are_lost_again_and_again_are_a_sentence() -> None:
             engine.survives(failed)
 
 
-def lost(engine: LocalEngine) -> Future[Answer]:
+def lost(engine: LocalEngine) -> Future[BatchResult]:
     """A task whose worker ends under it."""
-    future: Future[Answer] = engine._pool.submit(os._exit, 1)
+    future: Future[BatchResult] = engine._pool.submit(os._exit, 1)
     engine._pools[future] = engine._pool
     future.exception(TIME_LIMIT_S)
     return future
@@ -337,8 +337,8 @@ def test_workers_of_another_version_or_with_other_sources_are_refused(
 
 def test_a_worker_that_joined_with_another_version_is_refused(tmp_path: Path) -> None:
     class Old(Shuffled):
-        def answer(self, task: Task, first: int, count: int) -> Answer:
-            return Answer((), {**versions("protocol"), "scipy": "1"})
+        def answer(self, task: Task, first: int, count: int) -> BatchResult:
+            return BatchResult((), {**versions("protocol"), "scipy": "1"})
 
     with closing(Old(1, 0)) as engine, pytest.raises(StudyError, match="a worker has scipy 1, and"):
         run(planned(), engine, tmp_path)

@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.studies.cell import Answer, replications
+from tclearn.scenarios.studies.cell import BatchResult, replications
 from tclearn.scenarios.studies.claims import Expectation
 from tclearn.scenarios.studies.coordinate import carry_out
 from tclearn.scenarios.studies.identity import identity_of
 from tclearn.scenarios.studies.measures import measures_of
-from tclearn.scenarios.studies.plan import Plan, plan
+from tclearn.scenarios.studies.plan import StudyPlan, plan
 from tclearn.scenarios.studies.source import load
 from tclearn.scenarios.studies.store import new_directory
 from tclearn.scenarios.studies.summary import summarise
@@ -65,9 +65,9 @@ class Here:
 
     capacity = 1
 
-    def submit(self, task: Task, first: int, count: int) -> "Future[Answer]":
+    def submit(self, task: Task, first: int, count: int) -> "Future[BatchResult]":
         """Compute at once."""
-        future: Future[Answer] = Future()
+        future: Future[BatchResult] = Future()
         future.set_result(replications(task, first, count))
         return future
 
@@ -79,7 +79,7 @@ class Here:
         """Nothing to close."""
 
 
-def small(name: str) -> Plan:
+def small(name: str) -> StudyPlan:
     return plan(load(name, [*SMALL[name], "replications=1", "expect=[]"]))
 
 

@@ -19,7 +19,7 @@ from .hitting import minimum_blocking_by_sat
 from .minimum import Minimum, least
 from .quorums import Classes, shrunk
 from .symmetry import Family, collected, prefix, thresholds_of
-from .trust import ALWAYS, Fbas, Trust, bits, closure, level_of, weight
+from .trust import ALWAYS, Fbas, TrustStructure, bits, closure, level_of, weight
 
 _WORK_MAX = 400_000
 """Levels of quorum sets that are looked at to have some blocking set, about half a second."""
@@ -68,7 +68,7 @@ def minimum_blocking_set(
 class _Search:
     """The network of the components that hold a quorum, and what can be taken of each class."""
 
-    trust: Trust
+    trust: TrustStructure
     """The components that hold a quorum."""
     quorums: Classes
     """What a minimal quorum can take of each class."""
@@ -76,7 +76,7 @@ class _Search:
     """What a minimal blocking set can take of each class."""
 
     @classmethod
-    def of(cls, trust: Trust) -> "_Search":
+    def of(cls, trust: TrustStructure) -> "_Search":
         """Of such a network."""
         quorums = Classes.of(trust)
         thresholds = thresholds_of(trust, quorums.parts)
@@ -164,7 +164,7 @@ class _Search:
         )
 
 
-def _takes(trust: Trust, part: int, thresholds: frozenset[int] | None) -> tuple[int, ...]:
+def _takes(trust: TrustStructure, part: int, thresholds: frozenset[int] | None) -> tuple[int, ...]:
     """What a minimal blocking set can take of a class: so much that a threshold is missed."""
     size = part.bit_count()
     if thresholds is None:

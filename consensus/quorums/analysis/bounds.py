@@ -4,7 +4,7 @@ Where every node stands once in a quorum set, its cheapest slice is found by tak
 entries at every level. Where a node stands twice, entries share nodes, and nothing is claimed.
 """
 
-from .trust import Level, Trust, named, satisfied
+from .trust import Level, TrustStructure, named, satisfied
 
 
 def each_once(level: Level) -> bool:
@@ -22,7 +22,7 @@ def each_once(level: Level) -> bool:
     return True
 
 
-def plain_demands(trust: Trust) -> tuple[tuple[Level, int], ...]:
+def plain_demands(trust: TrustStructure) -> tuple[tuple[Level, int], ...]:
     """The quorum sets about which something can be claimed."""
     return tuple((level, owners) for level, owners in trust.demands if each_once(level))
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from .symmetry import classes_of, prefix
-from .trust import Level, Trust, named
+from .trust import Level, TrustStructure, named
 
 Clause = list[int]
 """Literals of which one must hold: a variable, or its negation as a negative number."""
@@ -109,7 +109,7 @@ class Split:
     """For each class, how many nodes lie; of a class that nobody names, none."""
 
 
-def split_formula(trust: Trust, *, lies: bool) -> Split:
+def split_formula(trust: TrustStructure, *, lies: bool) -> Split:
     """Two disjoint quorums among the members, none of whom lies unless ``lies``."""
     everybody = 0
     for level, _ in trust.demands:
@@ -163,7 +163,7 @@ def _first_is_greater(
 
 def _quorum(
     clauses: Clauses,
-    trust: Trust,
+    trust: TrustStructure,
     parts: tuple[int, ...],
     side: tuple[Unary, ...],
     liars: tuple[Unary, ...],

@@ -7,7 +7,7 @@ disjoint quorums; so almost every analysis is about one component, the *core*.
 
 from collections.abc import Mapping
 
-from .trust import Fbas, Trust, bits, closure, named, restrict, restricted
+from .trust import Fbas, TrustStructure, bits, closure, named, restrict, restricted
 
 
 def satisfiable(fbas: Fbas) -> Fbas:
@@ -23,14 +23,14 @@ def core(fbas: Fbas) -> Fbas:
     return restricted(fbas, mask)
 
 
-def quorum_components(trust: Trust) -> tuple[int, ...]:
+def quorum_components(trust: TrustStructure) -> tuple[int, ...]:
     """The strongly connected components that hold a quorum, by their lowest node."""
     able = closure(trust, trust.members)
     components = (closure(trust, each) for each in _components(restrict(trust, able)))
     return tuple(sorted((each for each in components if each), key=lambda each: each & -each))
 
 
-def _components(trust: Trust) -> list[int]:
+def _components(trust: TrustStructure) -> list[int]:
     """Strongly connected components, by Tarjan's algorithm without recursion.
 
     Nodes with the same quorum set name the same nodes, so that there is one list for all of them.

@@ -16,7 +16,7 @@ from .errors import UndecidedError
 from .graph import core
 from .splitting import contains_splitting
 from .symmetry import Choice, Family, Orbit
-from .trust import Fbas, Level, Trust, bits, closure, simple
+from .trust import Fbas, Level, TrustStructure, bits, closure, simple
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ def merged(fbas: Fbas, groups: Mapping[NodeId, str], deadline: Deadline = never)
 class _Search:
     """Finds minimal sets of groups for a property that only grows with the set."""
 
-    def __init__(self, trust: Trust, masks: Mapping[str, int], deadline: Deadline) -> None:
+    def __init__(self, trust: TrustStructure, masks: Mapping[str, int], deadline: Deadline) -> None:
         self._masks = masks
         self._deadline = deadline
         self._classes = _classes(trust, masks, deadline)
@@ -111,7 +111,7 @@ def _one_less(counts: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
 
 
 def _classes(
-    trust: Trust, masks: Mapping[str, int], deadline: Deadline
+    trust: TrustStructure, masks: Mapping[str, int], deadline: Deadline
 ) -> tuple[tuple[str, ...], ...]:
     """The groups divided into classes of interchangeable ones, the largest groups first."""
     classes: list[list[str]] = []
@@ -127,7 +127,7 @@ def _classes(
     return tuple(map(tuple, classes))
 
 
-def _interchangeable(trust: Trust, one: int, other: int) -> bool:
+def _interchangeable(trust: TrustStructure, one: int, other: int) -> bool:
     """Whether the network is the same after two groups have changed places, node by node."""
     if one.bit_count() != other.bit_count():
         return False

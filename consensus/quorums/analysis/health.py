@@ -12,7 +12,7 @@ from tclearn.crypto.keys.identity import NodeId
 from .deadline import Deadline, check, never
 from .intersection import disjoint_masks
 from .quorums import all_quorums
-from .trust import Fbas, Trust, closure, delete, named, satisfied
+from .trust import Fbas, TrustStructure, closure, delete, named, satisfied
 
 
 def intact(fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never) -> frozenset[NodeId]:
@@ -92,7 +92,7 @@ def intertwined(
     return _apart(trust, mine, other, deadline) is None
 
 
-def _sound(trust: Trust, faulty: int, deadline: Deadline) -> Iterator[int]:
+def _sound(trust: TrustStructure, faulty: int, deadline: Deadline) -> Iterator[int]:
     """The greatest quorums of well-behaved nodes that cannot be split, whoever else lies.
 
     If two disjoint quorums exist inside such a pool, with everybody else lying, no sound quorum
@@ -114,7 +114,9 @@ def _sound(trust: Trust, faulty: int, deadline: Deadline) -> Iterator[int]:
             pools.extend(closure(trust, pool & ~each) for each in pair)
 
 
-def _apart(trust: Trust, mine: int, other: int, deadline: Deadline) -> tuple[int, int] | None:
+def _apart(
+    trust: TrustStructure, mine: int, other: int, deadline: Deadline
+) -> tuple[int, int] | None:
     """Two disjoint quorums, one with each of two nodes, or None."""
     stack = [(mine, trust.members & ~other)]
     while stack:
@@ -136,7 +138,7 @@ def _apart(trust: Trust, mine: int, other: int, deadline: Deadline) -> tuple[int
     return None
 
 
-def _wanted_bit(trust: Trust, chosen: int, undecided: int) -> int:
+def _wanted_bit(trust: TrustStructure, chosen: int, undecided: int) -> int:
     """Somebody undecided whom somebody unsatisfied names."""
     for level, owners in trust.demands:
         if owners & chosen and not satisfied(level, chosen):

@@ -16,7 +16,7 @@ from .graph import core, quorum_components
 from .quorums import Classes, decisions, next_class, shrunk
 from .sat import Sat
 from .symmetry import prefix
-from .trust import Fbas, Trust, closure, restrict
+from .trust import Fbas, TrustStructure, closure, restrict
 
 Pair = tuple[int, int]
 """Two disjoint quorums, as masks."""
@@ -49,7 +49,7 @@ def disjoint_quorums(
     return None if pair is None else (fbas.names(pair[0]), fbas.names(pair[1]))
 
 
-def disjoint_masks(trust: Trust, deadline: Deadline = never) -> Pair | None:
+def disjoint_masks(trust: TrustStructure, deadline: Deadline = never) -> Pair | None:
     """Two disjoint minimal quorums, or None.
 
     Raises:
@@ -67,7 +67,7 @@ def disjoint_masks(trust: Trust, deadline: Deadline = never) -> Pair | None:
     return disjoint_inside(restrict(trust, components[0]), deadline)
 
 
-def disjoint_inside(trust: Trust, deadline: Deadline) -> Pair | None:
+def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
     """Two disjoint minimal quorums of one component, or None; by search.
 
     Raises:
@@ -103,7 +103,7 @@ def _both(part: int, takes: tuple[int, ...]) -> int:
     return max(a + b for a in counts for b in counts if a + b <= part.bit_count())
 
 
-def disjoint_by_sat(trust: Trust, deadline: Deadline) -> Pair | None:
+def disjoint_by_sat(trust: TrustStructure, deadline: Deadline) -> Pair | None:
     """Two disjoint minimal quorums of a network, or None.
 
     Raises:

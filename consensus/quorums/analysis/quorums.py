@@ -16,7 +16,7 @@ from .errors import UndecidedError
 from .graph import quorum_components
 from .minimum import NONE, Minimum, least
 from .symmetry import Family, Orbit, classes_of, collected, prefix, useful_counts
-from .trust import Fbas, Level, Trust, closure, named, restrict, satisfied
+from .trust import Fbas, Level, TrustStructure, closure, named, restrict, satisfied
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +29,7 @@ class Classes:
     """For each class, what can be taken of it: its first k nodes, for each useful k, ascending."""
 
     @classmethod
-    def of(cls, trust: Trust) -> "Classes":
+    def of(cls, trust: TrustStructure) -> "Classes":
         """Of these members."""
         parts = classes_of(trust)
         takes = (
@@ -100,7 +100,7 @@ def all_quorums(fbas: Fbas, deadline: Deadline = never) -> Family:
     return collected(fbas, parts, _quorum_masks(trust, Classes(parts, every), deadline))
 
 
-def _quorum_masks(trust: Trust, classes: Classes, deadline: Deadline) -> Iterator[int]:
+def _quorum_masks(trust: TrustStructure, classes: Classes, deadline: Deadline) -> Iterator[int]:
     stack = [(0, trust.members, 0)]
     while stack:
         check(deadline)
@@ -115,7 +115,7 @@ def _quorum_masks(trust: Trust, classes: Classes, deadline: Deadline) -> Iterato
 
 
 def minimal_quorum_masks(
-    trust: Trust, classes: Classes, deadline: Deadline, size_max: int | None = None
+    trust: TrustStructure, classes: Classes, deadline: Deadline, size_max: int | None = None
 ) -> Iterator[int]:
     """One minimal quorum of each orbit, up to a size.
 
@@ -152,7 +152,7 @@ def decisions(
             yield chosen | take, open_ & ~part | take, decided | part
 
 
-def is_minimal(trust: Trust, classes: Classes, quorum: int) -> bool:
+def is_minimal(trust: TrustStructure, classes: Classes, quorum: int) -> bool:
     """Whether a quorum contains no smaller one: without one of any class, no quorum is left."""
     return not any(
         closure(trust, quorum & ~(1 << ((quorum & part).bit_length() - 1)))
@@ -161,7 +161,7 @@ def is_minimal(trust: Trust, classes: Classes, quorum: int) -> bool:
     )
 
 
-def shrunk(trust: Trust, classes: Classes, pool: int) -> int:
+def shrunk(trust: TrustStructure, classes: Classes, pool: int) -> int:
     """A minimal quorum inside a pool that holds one."""
     quorum = closure(trust, pool)
     for part in classes.parts:
@@ -173,7 +173,9 @@ def shrunk(trust: Trust, classes: Classes, pool: int) -> int:
     return quorum
 
 
-def next_class(trust: Trust, classes: Classes, chosen: int, open_: int, decided: int) -> int | None:
+def next_class(
+    trust: TrustStructure, classes: Classes, chosen: int, open_: int, decided: int
+) -> int | None:
     """A class that somebody chosen needs, or at the start the one that most nodes name."""
     undecided = open_ & ~decided
     if not undecided:

@@ -23,7 +23,7 @@ from .minimum import Minimum, least
 from .quorums import Classes
 from .splitting_by_solver import minimum_splitting_by_cp, minimum_splitting_by_sat, splitting_by_sat
 from .symmetry import Family, classes_of, collected, prefix, thresholds_of
-from .trust import Fbas, Trust, bits, delete, named, weight
+from .trust import Fbas, TrustStructure, bits, delete, named, weight
 
 _PATIENCE = 40
 """Steps before a solver is asked; each looks for disjoint quorums once more."""
@@ -100,7 +100,7 @@ def minimum_splitting_set(
     )
 
 
-def splits(trust: Trust, liars: int, deadline: Deadline = never) -> bool:
+def splits(trust: TrustStructure, liars: int, deadline: Deadline = never) -> bool:
     """Whether exactly these nodes, deleted, leave two disjoint quorums.
 
     Raises:
@@ -109,7 +109,7 @@ def splits(trust: Trust, liars: int, deadline: Deadline = never) -> bool:
     return disjoint_masks(delete(trust, liars, liars), deadline) is not None
 
 
-def contains_splitting(trust: Trust, liars: int, deadline: Deadline = never) -> bool:
+def contains_splitting(trust: TrustStructure, liars: int, deadline: Deadline = never) -> bool:
     """Whether some of these nodes split.
 
     Raises:
@@ -128,7 +128,7 @@ def contains_splitting(trust: Trust, liars: int, deadline: Deadline = never) -> 
     )
 
 
-def _representatives(trust: Trust, mask: int, count: int) -> int:
+def _representatives(trust: TrustStructure, mask: int, count: int) -> int:
     """Up to ``count`` nodes of each class."""
     kept = 0
     for part in classes_of(trust):
@@ -144,7 +144,7 @@ def _two(first: int, second: int, same: bool) -> int:
 
 
 def _masks(
-    trust: Trust, classes: Classes, size_max: int | None, deadline: Deadline
+    trust: TrustStructure, classes: Classes, size_max: int | None, deadline: Deadline
 ) -> Iterator[int]:
     """One minimal splitting set of each orbit, up to a size.
 
@@ -176,7 +176,7 @@ def _masks(
             stack.extend((chosen | take, decided | part) for take in classes.takes[place])
 
 
-def any_splitting(trust: Trust, classes: Classes) -> int | None:
+def any_splitting(trust: TrustStructure, classes: Classes) -> int | None:
     """Some splitting set, or None where none was found quickly.
 
     Everybody but two nodes lies, those two of any two classes; then as many as can stop lying.
@@ -201,7 +201,7 @@ def any_splitting(trust: Trust, classes: Classes) -> int | None:
     return liars
 
 
-def _is_minimal(trust: Trust, classes: Classes, liars: int, deadline: Deadline) -> bool:
+def _is_minimal(trust: TrustStructure, classes: Classes, liars: int, deadline: Deadline) -> bool:
     """Whether without one node of any class no splitting set is left."""
     return not any(
         contains_splitting(trust, liars & ~(part & liars & -(part & liars)), deadline)
@@ -210,7 +210,7 @@ def _is_minimal(trust: Trust, classes: Classes, liars: int, deadline: Deadline) 
     )
 
 
-def _candidates(trust: Trust) -> Classes:
+def _candidates(trust: TrustStructure) -> Classes:
     """Who can be in a minimal splitting set: nodes that somebody names, those of many first."""
     weights = [(named(level), owners.bit_count()) for level, owners in trust.demands]
     parts = [

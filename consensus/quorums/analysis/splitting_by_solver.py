@@ -15,13 +15,13 @@ from .formula import Split, split_formula, value
 from .minimum import NONE, Minimum
 from .sat import Sat
 from .symmetry import prefix
-from .trust import Fbas, Trust
+from .trust import Fbas, TrustStructure
 
 _LIARS_MANY = 4
 """If so few liars are not enough, the count will be long, and CP-SAT looks for its end."""
 
 
-def splitting_by_sat(trust: Trust, deadline: Deadline) -> Iterator[int]:
+def splitting_by_sat(trust: TrustStructure, deadline: Deadline) -> Iterator[int]:
     """One minimal splitting set of each orbit.
 
     Raises:

@@ -16,7 +16,7 @@ from math import comb, prod
 from tclearn.crypto.keys.identity import NodeId
 
 from .errors import UndecidedError
-from .trust import ALWAYS, Fbas, Level, Trust, bits, level_of
+from .trust import ALWAYS, Fbas, Level, TrustStructure, bits, level_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +102,7 @@ class Family:
             yield from orbit
 
 
-def classes_of(trust: Trust) -> tuple[int, ...]:
+def classes_of(trust: TrustStructure) -> tuple[int, ...]:
     """The members divided into classes of interchangeable nodes.
 
     A class is who stands in the same masks: of those who claim a quorum set, and of a level.
@@ -117,14 +117,14 @@ def classes_of(trust: Trust) -> tuple[int, ...]:
     return tuple(sorted(classes.values(), key=lambda part: part & -part))
 
 
-def _masks(trust: Trust) -> Iterator[int]:
+def _masks(trust: TrustStructure) -> Iterator[int]:
     for _, owners in trust.demands:
         yield owners
     for level in _levels(trust):
         yield from level.layers
 
 
-def _levels(trust: Trust) -> Iterator[Level]:
+def _levels(trust: TrustStructure) -> Iterator[Level]:
     """Every level of every quorum set."""
     stack = [level for level, _ in trust.demands]
     while stack:
@@ -166,7 +166,7 @@ def collected(fbas: Fbas, classes: tuple[int, ...], masks: Iterator[int]) -> Fam
     return Family(tuple(orbit_of(fbas, classes, mask) for mask in ordered), complete)
 
 
-def useful_counts(trust: Trust, parts: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
+def useful_counts(trust: TrustStructure, parts: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
     """How many nodes of each class a minimal quorum can have.
 
     A class that is alone wherever it is named is only ever compared with thresholds: one node more
@@ -182,7 +182,7 @@ def useful_counts(trust: Trust, parts: tuple[int, ...]) -> Iterator[tuple[int, .
         yield tuple(sorted({0} | alone | {t for t in thresholds if t <= size}))
 
 
-def thresholds_of(trust: Trust, parts: tuple[int, ...]) -> Iterator[frozenset[int] | None]:
+def thresholds_of(trust: TrustStructure, parts: tuple[int, ...]) -> Iterator[frozenset[int] | None]:
     """Of each class the thresholds of the levels that name it; None where it stands with others."""
     alone: dict[int, set[int]] = {part: set() for part in parts}
     mixed = 0

@@ -47,7 +47,7 @@ NEVER = Level(1, (), ())
 
 
 @dataclass(frozen=True, slots=True)
-class Trust:
+class TrustStructure:
     """Who is there, and whom each of them trusts."""
 
     members: int
@@ -62,7 +62,7 @@ class Fbas:
 
     nodes: tuple[NodeId, ...]
     """The names; bit i of a mask is node number i."""
-    trust: Trust
+    trust: TrustStructure
     """The quorum sets in masks; its members may be fewer than the names."""
 
     def __init__(self, quorum_sets: Mapping[NodeId, QuorumSet | None]) -> None:
@@ -100,13 +100,15 @@ def restricted(fbas: Fbas, members: int) -> Fbas:
     return _fill(object.__new__(Fbas), fbas.nodes, restrict(fbas.trust, members))
 
 
-def _fill(fbas: Fbas, nodes: tuple[NodeId, ...], trust: Trust) -> Fbas:
+def _fill(fbas: Fbas, nodes: tuple[NodeId, ...], trust: TrustStructure) -> Fbas:
     object.__setattr__(fbas, "nodes", nodes)
     object.__setattr__(fbas, "trust", trust)
     return fbas
 
 
-def _compile(nodes: tuple[NodeId, ...], quorum_sets: Mapping[NodeId, QuorumSet | None]) -> Trust:
+def _compile(
+    nodes: tuple[NodeId, ...], quorum_sets: Mapping[NodeId, QuorumSet | None]
+) -> TrustStructure:
     places = {node: 1 << place for place, node in enumerate(nodes)}
     known: dict[int, Level] = {}  # by identity: to hash a large quorum set is slow
     same: dict[int, int] = {}
@@ -119,7 +121,7 @@ def _compile(nodes: tuple[NodeId, ...], quorum_sets: Mapping[NodeId, QuorumSet |
     for number, owners in same.items():
         if known[number] != NEVER:
             claims[known[number]] = claims.get(known[number], 0) | owners
-    return Trust((1 << len(nodes)) - 1, tuple(claims.items()))
+    return TrustStructure((1 << len(nodes)) - 1, tuple(claims.items()))
 
 
 def _level(quorum_set: QuorumSet, places: Mapping[NodeId, int], depth: int) -> Level:
@@ -162,7 +164,7 @@ def _order(level: Level) -> tuple[object, ...]:
     return (level.threshold, level.layers, tuple(map(_order, level.inner)))
 
 
-def restrict(trust: Trust, members: int) -> Trust:
+def restrict(trust: TrustStructure, members: int) -> TrustStructure:
     """Drop everybody else; thresholds stay."""
     claims: dict[Level, int] = {}
     for level, owners in trust.demands:
@@ -170,7 +172,7 @@ def restrict(trust: Trust, members: int) -> Trust:
             kept = _restrict(level, members)
             if kept != NEVER:
                 claims[kept] = claims.get(kept, 0) | owners & members
-    return Trust(trust.members & members, tuple(claims.items()))
+    return TrustStructure(trust.members & members, tuple(claims.items()))
 
 
 def _restrict(level: Level, members: int) -> Level:
@@ -178,7 +180,7 @@ def _restrict(level: Level, members: int) -> Level:
     return simple(level.threshold, layers, (_restrict(each, members) for each in level.inner))
 
 
-def delete(trust: Trust, helpers: int, gone: int) -> Trust:
+def delete(trust: TrustStructure, helpers: int, gone: int) -> TrustStructure:
     """Mazières' delete: ``helpers`` count as satisfied for everybody; ``gone`` are not there.
 
     Whoever is a helper and not gone may still be in a quorum, which he does not need to be.
@@ -190,7 +192,7 @@ def delete(trust: Trust, helpers: int, gone: int) -> Trust:
             kept = _delete(level, helpers, members)
             if kept != NEVER:
                 claims[kept] = claims.get(kept, 0) | owners & members
-    return Trust(members, tuple(claims.items()))
+    return TrustStructure(members, tuple(claims.items()))
 
 
 def _delete(level: Level, helpers: int, members: int) -> Level:
@@ -216,7 +218,7 @@ def satisfied(level: Level, members: int) -> bool:
     return False
 
 
-def closure(trust: Trust, pool: int, helpers: int = 0) -> int:
+def closure(trust: TrustStructure, pool: int, helpers: int = 0) -> int:
     """The greatest quorum inside ``pool``, possibly empty; ``helpers`` are deleted."""
     for _ in range(_PASSES_MAX):
         able = 0
@@ -229,7 +231,7 @@ def closure(trust: Trust, pool: int, helpers: int = 0) -> int:
     return _closure_by_dependents(trust, pool, helpers)
 
 
-def _closure_by_dependents(trust: Trust, pool: int, helpers: int) -> int:
+def _closure_by_dependents(trust: TrustStructure, pool: int, helpers: int) -> int:
     """The same where nodes fall one after another: only who names a fallen node is asked again."""
     naming: dict[int, list[tuple[Level, int]]] = {}
     lost = 0
@@ -247,7 +249,7 @@ def _closure_by_dependents(trust: Trust, pool: int, helpers: int) -> int:
     return pool
 
 
-def level_of(trust: Trust, bit: int) -> Level:
+def level_of(trust: TrustStructure, bit: int) -> Level:
     """The quorum set of one node."""
     for level, owners in trust.demands:
         if owners & bit:
@@ -263,7 +265,7 @@ def named(level: Level) -> int:
     return mask
 
 
-def weight(trust: Trust) -> int:
+def weight(trust: TrustStructure) -> int:
     """Levels of all quorum sets: what one look at everybody costs."""
     return sum(_levels(level) for level, _ in trust.demands)
 

@@ -48,7 +48,7 @@ def classical(
     """
     from ssl import DER_cert_to_PEM_cert
 
-    from tclearn.crypto.classical import Suite
+    from tclearn.crypto.classical import ClassicalSuite
 
     from ...screening.people import people_of, read_cohort
     from ...system.files import write_new
@@ -57,15 +57,17 @@ def classical(
     with progress_bar() as bar:
         bar.step("loading torch")
         from ...articles.classical import SOURCES, run_classical
-        from ...articles.six_steps import Parties, Step
+        from ...articles.six_steps import Parties, ProtocolStep
         from ...views.classical import classical_output
 
-        parties = Parties(Suite(suite), SOURCES, seed, datetime.now(UTC))
-        result = run_classical(people, parties, seed, None if tamper is None else Step(tamper))
+        parties = Parties(ClassicalSuite(suite), SOURCES, seed, datetime.now(UTC))
+        result = run_classical(
+            people, parties, seed, None if tamper is None else ProtocolStep(tamper)
+        )
     if certificates is not None:
         files = {
             certificates / f"{name}.pem": DER_cert_to_PEM_cert(content).encode()
             for name, content in parties.certificates.items()
         }
         write_new(files, "--certificates", parents=True)
-    return classical_output(people.name, Suite(suite), result)
+    return classical_output(people.name, ClassicalSuite(suite), result)

@@ -7,7 +7,7 @@ from tclearn.consensus.statements import Statement
 from tclearn.crypto.keys.identity import NodeId
 
 from ...scenario.own_code import OwnCodeError
-from ..findings import Trace, culprits_of
+from ..findings import CaseTrace, culprits_of
 from ..system import VALUES
 from ..wording import Namer, in_words, letters_of
 from .case import Case
@@ -16,7 +16,7 @@ from .lockstep import Lockstep
 from .search import violation_in
 
 
-def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> Trace:
+def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> CaseTrace:
     """Play a case and write down what happens.
 
     Raises:
@@ -29,7 +29,7 @@ def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> Trace:
         for line in _lines(lockstep, case, rounds):
             error.add_note(line)
         raise
-    return Trace(
+    return CaseTrace(
         lines=tuple(_lines(lockstep, case, rounds)),
         violation=violation_in(end, case, lockstep, live=live),
         undecided=tuple(end.roster.names[each] for each in end.undecided),

@@ -5,7 +5,7 @@ from math import ceil, floor, log10
 from typing import Any, Final
 
 from ...text.parts import Role
-from ..chart import Axis, Place
+from ..chart import ChartAxis, Place
 from ..palette import PALETTE
 
 Spec = dict[str, Any]
@@ -36,7 +36,7 @@ def by_name(values: Mapping[str, str]) -> Spec:
     return {"field": "name", "type": "nominal", "scale": scale}
 
 
-def quantity(axis: Axis, values: Iterable[float | None]) -> Spec:
+def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
     """The title, the scale and the numbers of an axis."""
     known = [value for value in values if value is not None]
     scale: Spec = {"zero": False, "nice": not axis.whole, "padding": 6}
@@ -66,7 +66,7 @@ def _powers(low: float, high: float) -> list[float]:
     return sorted(step * power for step in between for power in powers)
 
 
-def names_axis(field: str, names: Sequence[Place], axis: Axis) -> Spec:
+def names_axis(field: str, names: Sequence[Place], axis: ChartAxis) -> Spec:
     """An axis of names at the places 0, 1, …: two of them may be alike."""
     shown: Spec = {
         "labelExpr": f"[{', '.join(_literal(str(name)) for name in names)}][datum.value]"

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Final
 
-from ..chart import Graph, Point
+from ..chart import Graph, GraphNode
 from .axes import SYMBOLS, Spec, by_name, colour_of
 
 NAMED_POINTS_MAX: Final = 24
@@ -29,7 +29,7 @@ def graph(chart: Graph, width_px: int) -> Spec:
 
 
 def _same_scale(
-    points: Sequence[Point], size_px: tuple[int, int], room_px: tuple[int, int]
+    points: Sequence[GraphNode], size_px: tuple[int, int], room_px: tuple[int, int]
 ) -> list[list[float]]:
     """Ends of both axes, so that a unit is as long on one as on the other."""
     spans = []

@@ -20,7 +20,7 @@ _REMEDY: Final = "write it with `tclearn calibrate SCENARIO --out FILE`"
 
 
 @dataclass(frozen=True, slots=True)
-class Chance:
+class AcceptanceRate:
     """How likely an honest hospital accepts a kind of candidate."""
 
     accepted: int
@@ -51,11 +51,11 @@ class Calibration:
     """One of each run."""
     environment: Mapping[str, str]
     """The versions that can change a verdict."""
-    good: Chance
+    good: AcceptanceRate
     """Of candidates that nobody poisoned."""
-    poisoned: Chance | None
+    poisoned: AcceptanceRate | None
     """Of all poisoned ones; None where nobody poisons."""
-    attacks: Mapping[str, Chance]
+    attacks: Mapping[str, AcceptanceRate]
     """Of poisoned ones by what was done to them."""
 
     @property
@@ -81,7 +81,7 @@ class Calibration:
         }
 
 
-def chance_of(accepted: Sequence[int], counts: Sequence[int], confidence: float) -> Chance:
+def chance_of(accepted: Sequence[int], counts: Sequence[int], confidence: float) -> AcceptanceRate:
     """Put together what was counted in each run.
 
     Args:
@@ -91,7 +91,7 @@ def chance_of(accepted: Sequence[int], counts: Sequence[int], confidence: float)
     """
     total, held = sum(counts), sum(accepted)
     interval = clustered_interval(accepted, counts, confidence)
-    return Chance(
+    return AcceptanceRate(
         held,
         total,
         sum(count > 0 for count in counts),
@@ -125,7 +125,7 @@ def load_calibration(path: Path) -> Verdicts:
     return Verdicts(good_ppm, _rate(verdicts, "poisoned", path) if "poisoned" in verdicts else 0)
 
 
-def _data(chance: Chance) -> dict[str, int]:
+def _data(chance: AcceptanceRate) -> dict[str, int]:
     return {
         "rate_ppm": chance.rate_ppm,
         "low_ppm": chance.low_ppm,

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from tclearn.installing import pip_install
 
-from ..cell import Answer, check_versions, replications, versions
+from ..cell import BatchResult, check_versions, replications, versions
 from ..errors import StudyError
 from ..measures import Fidelity
 from ..task import Task
@@ -173,14 +173,14 @@ class DaskEngine:
             self._counted_s = now_s
         return self._capacity
 
-    def submit(self, task: Task, first: int, count: int) -> "Future[Answer]":
+    def submit(self, task: Task, first: int, count: int) -> "Future[BatchResult]":
         """Begin to compute some replications.
 
         Raises:
             WorkersLost: The scheduler is gone.
         """
         try:
-            future: Future[Answer] = self._executor.submit(replications, task, first, count)
+            future: Future[BatchResult] = self._executor.submit(replications, task, first, count)
         except OSError as error:
             raise self._lost(error) from None
         return future
@@ -189,7 +189,7 @@ class DaskEngine:
         reason = "" if error is None else f": {str(error) or type(error).__name__}"
         return WorkersLost(f"the scheduler {self._name} was lost{reason}")
 
-    def survives(self, failed: "Future[Answer]") -> bool:
+    def survives(self, failed: "Future[BatchResult]") -> bool:
         """Whether a task may be submitted again: Dask has done that itself.
 
         Raises:

@@ -6,7 +6,7 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from ...system.workers import WorkerPool
-from ..cell import Answer, replications
+from ..cell import BatchResult, replications
 from ..task import Task
 from .engine import WorkersLost
 
@@ -24,14 +24,14 @@ class LocalEngine:
         self._workers = workers
         self._restarts = 0
         self._pool = WorkerPool(self._workers)
-        self._pools: WeakKeyDictionary[Future[Answer], WorkerPool] = WeakKeyDictionary()
+        self._pools: WeakKeyDictionary[Future[BatchResult], WorkerPool] = WeakKeyDictionary()
 
     @property
     def capacity(self) -> int:
         """How many tasks are worth being in flight at once."""
         return self._workers * TASKS_PER_WORKER
 
-    def submit(self, task: Task, first: int, count: int) -> "Future[Answer]":
+    def submit(self, task: Task, first: int, count: int) -> "Future[BatchResult]":
         """Begin to compute some replications.
 
         Raises:
@@ -47,7 +47,7 @@ class LocalEngine:
             self._pools[future] = self._pool
             return future
 
-    def survives(self, failed: "Future[Answer]") -> bool:
+    def survives(self, failed: "Future[BatchResult]") -> bool:
         """Whether a task failed because workers were lost, and may be submitted again.
 
         Raises:

@@ -27,7 +27,7 @@ _LEADERS = 3
 
 
 @dataclass(frozen=True)
-class Arena:
+class AttackContext:
     """What an adversary is given."""
 
     trial: Trial
