@@ -159,8 +159,8 @@ def check_model(suite: ClassicalSuite, run: Digest, signed: SignedModel, learner
         raise StepError("model: expected a digest signed by the learner for this run")
 
 
-def _hpke(suite: ClassicalSuite) -> hpke.ClassicalSuite:
-    return hpke.ClassicalSuite(suite.kem, hpke.KDF.HKDF_SHA256, hpke.AEAD.AES_256_GCM)
+def _hpke(suite: ClassicalSuite) -> hpke.Suite:
+    return hpke.Suite(suite.kem, hpke.KDF.HKDF_SHA256, hpke.AEAD.AES_256_GCM)
 
 
 def _about(run: Digest, source: str, number: int, count: int) -> bytes:

@@ -40,12 +40,9 @@ class SplitPlan:
 
 
 def plan_split(quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool) -> SplitPlan:
-    """Plan the attack with at most ``faulty`` hospitals, or with as many as it takes.
+    """Plan the attack with at most `faulty` hospitals, or with as many as it takes.
 
-    Args:
-        quorum_sets: Whom each hospital trusts.
-        faulty: The most hospitals that may lie; None for as many as it takes.
-        deletion: Whether they can also lie about whom they trust: in SCP.
+    With `deletion` they may also lie about their quorum sets, as in SCP.
 
     Raises:
         SimulationError: The splitting set cannot be computed.
@@ -78,14 +75,7 @@ def plan_split_by(
 def carried_out(
     found: Splitting, quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool
 ) -> SplitPlan:
-    """Plan the attack of one splitting set.
-
-    Args:
-        found: The liars and the two sides.
-        quorum_sets: Whom each hospital trusts.
-        faulty: The most hospitals that may lie; None for as many as it takes.
-        deletion: Whether they can also lie about whom they trust.
-    """
+    """Like `plan_split`, for a given splitting set."""
     needed = sorted(found.liars)
     liars = tuple(needed[: len(needed) if faulty is None else faulty])
     honest = needed[len(liars) :]

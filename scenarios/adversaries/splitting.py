@@ -50,11 +50,7 @@ class Splitting:
 
 
 def minimum_splitting(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting | None:
-    """Find a smallest splitting set; None if no set splits what is left.
-
-    Args:
-        quorum_sets: Whom each hospital trusts.
-        deletion: Whether liars may also lie about whom they trust.
+    """Find a smallest splitting set, if any. With `deletion`, it may lie about its quorum sets.
 
     Raises:
         SimulationError: The quorum sets have no closed form, and searching takes too long.
@@ -177,12 +173,7 @@ def search(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting | None:
 
 
 def minimal_splittings(quorum_sets: QuorumSets, *, deletion: bool) -> Iterator[Splitting]:
-    """Yield every set that splits the others, and no part of which does; the smallest first.
-
-    Args:
-        quorum_sets: Whom each hospital trusts: at most `SEARCH_MAX` hospitals.
-        deletion: Whether liars may also lie about whom they trust.
-    """
+    """Yield every minimal splitting set, smallest first, for at most `SEARCH_MAX` hospitals."""
     for found in _by_size(quorum_sets, deletion=deletion):
         yield from found
 
@@ -206,12 +197,7 @@ def _by_size(quorum_sets: QuorumSets, *, deletion: bool) -> Iterator[tuple[Split
 def divided_by(
     liars: frozenset[NodeId], quorum_sets: QuorumSets, *, deletion: bool
 ) -> Splitting | None:
-    """Find the two sides that given liars lead apart; None if they cannot.
-
-    Args:
-        liars: Who lies.
-        quorum_sets: Whom each hospital trusts.
-        deletion: Whether liars may also lie about whom they trust.
+    """Find two sides that the given Byzantine hospitals can split; None if there are none.
 
     Raises:
         SimulationError: It takes too long to find out.

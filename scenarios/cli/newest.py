@@ -25,11 +25,7 @@ def newest_run() -> Path:
 
 
 def newest_runs(count: int, beside: Sequence[Path] = ()) -> Sequence[Path]:
-    """The newest runs in `./runs`, the oldest of them first; which they are, is said.
-
-    Args:
-        count: How many are needed.
-        beside: Runs that are chosen already.
+    """Return and announce the newest runs in `./runs` other than `beside`, oldest first.
 
     Raises:
         ScenarioError: There are not so many.

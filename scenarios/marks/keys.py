@@ -16,11 +16,7 @@ def key_digest(key: bytes) -> str:
 
 
 def read_key(path: Path, *, make: bool = False) -> bytes:
-    """Read the secret key of a mark: 64 hexadecimal digits.
-
-    Args:
-        path: The file.
-        make: Whether to draw a key where there is no file.
+    """Read a watermark key of 64 hexadecimal digits; with `make`, generate a missing one.
 
     Raises:
         MarkError: It cannot be read or written, or holds something else.

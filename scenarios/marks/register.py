@@ -64,14 +64,7 @@ def registrations(run: Path, source: RecordedModel) -> tuple[Registration, ...]:
 def register(
     run: Path, source: RecordedModel, entry: Registration, node: NodeId, key: PrivateKey
 ) -> Registration:
-    """Add a line to the register of a run.
-
-    Args:
-        run: The run.
-        source: The model that was marked.
-        entry: What to register; its number is replaced by the next one.
-        node: Who signs it.
-        key: Its voting key.
+    """Sign an entry and append it to the register of a run, under the next number.
 
     Raises:
         MarkError: The register was changed, or cannot be written.

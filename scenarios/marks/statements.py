@@ -63,12 +63,7 @@ def stated(
 def checked(
     data: bytes, kind: str, keys: Mapping[NodeId, PublicKey]
 ) -> tuple[NodeId, Mapping[str, str], Mapping[str, Any]]:
-    """Return who signed a statement, its subject and what it says.
-
-    Args:
-        data: The envelope.
-        kind: What sort of statement is expected.
-        keys: The voting keys of the coalition.
+    """Verify a statement of the given kind; return its signer, subject and predicate.
 
     Raises:
         MarkError: It is malformed, of another kind, or not signed by a member.

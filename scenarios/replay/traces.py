@@ -38,12 +38,9 @@ class TraceComparison:
 
 
 def compare_traces(recorded: Path, replayed: Path, *, whole: bool) -> TraceComparison:
-    """Compare a recorded trace with that of its replay.
+    """Compare a trace with that of its replay; unless `whole`, only their common part.
 
-    Args:
-        recorded: The trace of the run; a line without an end, cut off by a kill, does not count.
-        replayed: That of the replay.
-        whole: Whether both must end together; else only what both have is compared.
+    A last line that a kill has cut off does not count.
 
     Raises:
         StoreError: When one cannot be read.

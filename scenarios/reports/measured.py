@@ -125,11 +125,7 @@ class Measured:
 
 
 def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) -> Measured:
-    """Take the measurements of a run; audits it up to level L3.
-
-    Args:
-        run: The run.
-        progress: Called with the bytes of ledger that the audit has read since the last call.
+    """Measure a run and audit it up to level L3; `progress` receives the bytes just read.
 
     Raises:
         StoreError: When a ledger cannot be read.

@@ -56,12 +56,7 @@ class Principle:
 
 
 def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, ...]:
-    """The seven principles, in their order.
-
-    Args:
-        measured: The measurements of the run.
-        tolerated_loss_ppm: The run's own ε_L: how far below the mean a hospital may come out.
-    """
+    """Assess the seven principles. `tolerated_loss_ppm` is the run's own ε_L."""
     return (
         Principle(
             "I",

@@ -48,12 +48,7 @@ MARKS: dict[str, tuple[str, Role]] = {
 def run_page(
     run: RunResult, asked: Sequence[int] = (), progress: Callable[[str], None] = lambda _: None
 ) -> Page:
-    """Lay out the report of a run.
-
-    Args:
-        run: The run.
-        asked: Slots whose messages the page must have.
-        progress: Called with the name of each step.
+    """Lay out the report of a run. It includes the messages of the `asked` slots.
 
     Raises:
         ReportError: When a file of the run is damaged, or there is no such slot.

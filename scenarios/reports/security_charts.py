@@ -17,12 +17,7 @@ _COVERS: dict[Cover, tuple[str, Role]] = {
 
 
 def security_parts(measured: Measured, tolerated_loss_ppm: int) -> Iterator[Part]:
-    """The six measures with their formulas, and the principles.
-
-    Args:
-        measured: The measurements of a run.
-        tolerated_loss_ppm: How far below the mean a hospital may come out, by the run's rule.
-    """
+    """The six measures with their formulas, and the principles."""
     found = dimensions(measured)
     yield _bars(found)
     yield _formulas(found)

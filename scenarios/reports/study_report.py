@@ -1,6 +1,6 @@
 """The report of a study: where it breaks, with intervals and theory beside it."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from tclearn.ledger.errors import StoreError
@@ -171,7 +171,7 @@ def _cells(results: Mapping[str, Any]) -> Part:
     names = [name for name, _ in axes_of(results)]
     beside = baselines_in(results)
     paired = ("paired difference", "its interval") if all("difference" in c for c in cells) else ()
-    rows = []
+    rows: list[Sequence[Text]] = []
     for each in cells[:CELLS_MAX]:
         estimate = each["estimate"]
         scale = scale_of(estimate["of"], results["question"]["kind"])

@@ -35,10 +35,6 @@ def keep_anchor(run: Path, facts: Summary) -> Path | None:
     """Write the anchor of a run that has just ended; None where there cannot be one.
 
     It stands beside the run; those of the runs in ``runs`` are in ``anchors`` beside that.
-
-    Args:
-        run: The run.
-        facts: What is known of it, so that no ledger is read again.
     """
     ends = facts.replicas or {}
 

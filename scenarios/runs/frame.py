@@ -75,10 +75,6 @@ def written(frame: pd.DataFrame, file: Path, roles: Mapping[str, str | None]) ->
 def check_of_frame(frame: pd.DataFrame, roles: Mapping[str, str]) -> DataCheck:
     """Describe a data frame, and say how to learn from it.
 
-    Args:
-        frame: One row per visit or patient.
-        roles: As of `written`, as far as they are known.
-
     Raises:
         DataError: It cannot be read.
         ScenarioError: There is no such column.

@@ -94,12 +94,7 @@ def _format_1_settings(scenario: Scenario, inputs: Path) -> list[str]:
 
 
 def with_data(scenario: Scenario, run: Path, given: Path | None) -> Scenario | None:
-    """Find the data of a run by their digest.
-
-    Args:
-        scenario: Of the run.
-        run: Its directory; the file is looked for beside it, too, and in the working directory.
-        given: Where the user says that it is.
+    """Find a run's data by digest, also at `given`, next to the run, or in the working folder.
 
     Returns:
         The scenario with the place of the file, or None if it was not found.

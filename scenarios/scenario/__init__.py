@@ -10,7 +10,6 @@ __all__ = [
     "faults",
     "fields",
     "learning_sections",
-    "lies",
     "load",
     "models",
     "network",

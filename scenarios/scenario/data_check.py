@@ -70,11 +70,7 @@ def check_of_scenario(scenario: Scenario) -> DataCheck:
 
 
 def check_of_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
-    """Describe a file of data of which nobody has said anything yet.
-
-    Args:
-        name: Its path.
-        overrides: What is known, such as ``data.label=outcome``.
+    """Describe a data file without a scenario, given overrides such as ``data.label=outcome``.
 
     Raises:
         DataError: It cannot be read.

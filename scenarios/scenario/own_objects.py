@@ -22,11 +22,7 @@ Settings: TypeAlias = Sequence[str] | Mapping[str, object]
 
 
 def as_typed(settings: Settings, beside: str | Path) -> tuple[str, ...]:
-    """Write settings as they are typed.
-
-    Args:
-        settings: As a caller gives them.
-        beside: Where the text of a file is put: this path with ``.py``.
+    """Convert settings to the form of ``--set``. Source code is saved as `beside`.py.
 
     Raises:
         ScenarioError: The file of a class or function cannot be found.
@@ -40,11 +36,7 @@ def as_typed(settings: Settings, beside: str | Path) -> tuple[str, ...]:
 
 
 def as_text(scenario: Mapping[str, object], beside: str | Path) -> str:
-    """Write the keys and values of a scenario as a file has them.
-
-    Args:
-        scenario: As a caller gives it.
-        beside: See `as_typed`.
+    """Convert keys and values to YAML. Source code is saved as `beside`.py.
 
     Raises:
         ScenarioError: A file has no such value.

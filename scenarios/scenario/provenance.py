@@ -38,11 +38,7 @@ def provenance() -> Provenance:
 
 @cache
 def environment(*, learning: bool = True) -> Mapping[str, str]:
-    """Name the libraries and kernels on which results depend.
-
-    Args:
-        learning: Whether models are trained; without it torch is not loaded, which takes seconds.
-    """
+    """Name the libraries and kernels that results depend on; only `learning` loads torch."""
     python = ".".join(platform.python_version_tuple()[:2])
     found = {"tclearn": __version__, **{name: version(name) for name in _DISTRIBUTIONS}}
     found |= {"python": python, "machine": platform.machine()}

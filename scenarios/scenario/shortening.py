@@ -16,10 +16,9 @@ from pydantic import ValidationError
 from ..errors import LeftOutWarning, shown
 from .checks import Path as YamlPath
 from .document import Document, at, keep_places
-from .positions import hospitals_of, name_positions
 from .scenario import Scenario
 from .sentences import Grammar, sentences
-from .tags import name_tagged
+from .tags import hospitals_of, name_positions, name_tagged
 from .yaml_places import Tree
 
 _SIZES: Final = ("rounds", "hospitals")
@@ -36,12 +35,7 @@ _Wrong: TypeAlias = Mapping[YamlPath, Collection[YamlPath]]
 
 
 def fitted(document: Document, grammar: Grammar) -> Scenario:
-    """Check the values of a document, without those that the command line has left no room for.
-
-    Args:
-        document: What was read, with the overrides of the command line. Names come to stand in the
-            place of positions and tags.
-        grammar: The JSON Schema of scenarios.
+    """Check a document, after resolving selectors and dropping what overrides have cut off.
 
     Raises:
         ScenarioError: No hospital has a tag that is named.

@@ -1,23 +1,35 @@
-"""Tags of hospitals: whatever names hospitals may name those of a country, or of an organisation.
+"""Selects hospitals by tag (`country=france`) or by position (`last`, `last-1`).
 
-``country=france`` in the place of a name stands for every hospital with that tag. Reading
-a file puts their names there; no other code knows tags but for what counts or draws by them.
+Selectors are replaced by names before the scenario is checked.
 """
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from typing import Any, Final
 
+from pydantic_core import PydanticCustomError
+
 from ..errors import ScenarioError, shown
 from .checks import Path as YamlPath
 from .checks import known_as
-from .document import Document, keep_places
+from .document import Document, at, keep_places, matches
+from .scenario import named
 from .yaml_places import Tree, dotted
 
 _SIGN: Final = "="
 """What stands between a tag and its value; no hospital's name has it."""
 
 _SETS: Final[YamlPath] = ("protocol", "quorum_sets")
+
+
+_POSITION: Final = re.compile(r"last(?:-([1-9][0-9]{0,2}))?(/twin)?")
+
+_SECTIONS: Final[tuple[YamlPath, ...]] = (("faults",), ("notices",), ("review", "conflicts"))
+"""Where hospitals may be named so."""
+
+_ONE: Final = frozenset({"hospital", "victim"})
+"""The keys that name one hospital. Several stand in a list, or are keys themselves."""
 
 
 def name_tagged(document: Document) -> None:
@@ -98,3 +110,59 @@ def _each(tagged: _Tagged, fault: Tree, index: int) -> Iterator[Tree]:
         return
     for name in names:
         yield {**deepcopy(fault), "hospital": name}
+
+
+def name_positions(document: Document) -> None:
+    """Put the names of hospitals in the place of their positions."""
+    names = hospitals_of(document.tree.get("hospitals"))
+    if any(_POSITION.fullmatch(name) for name in names):
+        return  # it is the name of a hospital
+    of_file = hospitals_of(document.replaced.get("hospitals", []))
+    positions = _Positions((names, of_file))
+    for pattern in _SECTIONS:
+        for *above, key in matches(document.tree, pattern):
+            section = at(document.tree, tuple(above))
+            section[key] = positions.inlined(section[key])
+
+
+def hospitals_of(value: "Tree | None") -> Sequence[str]:
+    """The hospitals that a file says it has; none where it says nothing sensible."""
+    try:
+        found = named(5 if value is None else value)
+    except PydanticCustomError:
+        return ()
+    return [each for each in found if isinstance(each, str)] if isinstance(found, Sequence) else ()
+
+
+class _Positions:
+    """Finds positions in the place of names."""
+
+    def __init__(self, hospitals: Sequence[Sequence[str]]) -> None:
+        self._hospitals = hospitals
+        """Those of the run, and those of the file if the command line has changed them: a hospital
+        that is removed has the name that it has there."""
+
+    def inlined(self, value: Tree) -> Tree:
+        """The same tree with names for positions."""
+        if isinstance(value, list):
+            return [
+                self._name(each) if isinstance(each, str) else self.inlined(each) for each in value
+            ]
+        if isinstance(value, dict):
+            return {
+                self._name(key): self._name(each)
+                if key in _ONE and isinstance(each, str)
+                else self.inlined(each)
+                for key, each in value.items()
+            }
+        return value
+
+    def _name(self, text: str) -> str:
+        found = _POSITION.fullmatch(text)
+        if found is None:
+            return text
+        place = int(found[1] or 0) + 1
+        for names in self._hospitals:
+            if place <= len(names):
+                return names[-place] + (found[2] or "")
+        return text

@@ -62,15 +62,7 @@ def carry_out(
     progress: Progress,
     stop: Callable[[], bool],
 ) -> bool:
-    """Compute what is missing of a study.
-
-    Args:
-        plan: The study.
-        directory: Where it is kept; held by this process.
-        identity: Of the study.
-        engine: Who computes.
-        progress: Who is told.
-        stop: Whether it is asked to stop; what was computed then is kept.
+    """Compute the missing replications in a locked directory, until done or stopped.
 
     Returns:
         Whether all is there; else it was stopped.

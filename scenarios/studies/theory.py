@@ -22,8 +22,7 @@ from pydantic import TypeAdapter, ValidationError
 from tclearn.crypto.keys.identity import NodeId, natural
 
 from ..agreement.trial import Verdicts
-from ..scenario.faults import Crash, Fault, Poison, Silence
-from ..scenario.lies import Bias, Split
+from ..scenario.faults import Bias, Crash, Fault, Poison, Silence, Split
 from ..scenario.scenario import Scenario
 from ..scenario.units import PPM
 from .bounds.quorums import Power, Quorums, quorums_of

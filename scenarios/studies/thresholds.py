@@ -42,12 +42,7 @@ def seen(cell: Cell, rows: Rows) -> Seen:
 
 
 def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, Any]:
-    """Return where a property breaks.
-
-    Args:
-        family: Of which cells.
-        probes: What was seen, by number of faulty hospitals.
-    """
+    """Return where a property breaks, from probes by number of faulty hospitals."""
     counts = family.counts or ()
     known: dict[int, Decision] = {}
     undecided = []

@@ -30,13 +30,7 @@ class Job:
     """One cell: batches that are computed, and whether they are enough."""
 
     def __init__(self, cell: Cell, rule: Rule, size: int) -> None:
-        """Begin with nothing.
-
-        Args:
-            cell: The cell.
-            rule: When it has enough replications.
-            size: Replications of a batch.
-        """
+        """Start a cell that is computed in batches of `size` replications."""
         self.cell = cell
         """The cell."""
         self.rule = rule
@@ -53,11 +47,7 @@ class Job:
         self._results: dict[int, tuple[bytes, ...]] = {}
 
     def take(self, *, ahead: bool) -> Batch | None:
-        """Hand out the next batch.
-
-        Args:
-            ahead: Whether one may be handed out that is perhaps not needed.
-        """
+        """Return the next batch; with `ahead`, even one that may turn out to be unnecessary."""
         while True:
             batch = self._batch(self._given)
             if self.done or batch is None:

@@ -25,11 +25,7 @@ class Stop:
     """Remembers the first signal."""
 
     def __init__(self, words: str) -> None:
-        """Wait for none yet.
-
-        Args:
-            words: What to say when it comes.
-        """
+        """Print `words` when the first signal arrives."""
         self._words = words
         self._number: int | None = None
 
@@ -56,11 +52,7 @@ class Stop:
 
 @contextmanager
 def stop_on_signal(words: str) -> Iterator[Stop]:
-    """Take signals while something long is done.
-
-    Args:
-        words: What to say when one comes.
-    """
+    """Catch SIGINT and SIGTERM during long work, and print `words` when the first arrives."""
     stop = Stop(words)
     if current_thread() is not main_thread():  # Python gives signals to the main one
         yield stop

@@ -1,17 +1,19 @@
-"""A replay, and how it compares with the recorded run, as text and JSON."""
+"""A replay as text and JSON: its comparison with the recorded run, and a hospital's timeline."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
 from ..replay import Replay, ReplicaPair
-from ..replay.timeline import Timeline
+from ..replay.timeline import Moment, Timeline
+from ..replay.traces import TraceComparison
 from ..runtime.directory import TRACE_FILE
 from ..runtime.findings import WHOLE
-from ..text.parts import Output, Part, Table, Text, bad, dim, good, unsure
-from ..text.words import short_digest
-from .timeline import timeline_lines
+from ..runtime.trace import Word
+from ..text.parts import Output, Part, Span, Table, Text, bad, bold, dim, good, unsure
+from ..text.words import percent, short_digest
 
 SHOWN_COUNT_MAX = 20
 """Differences printed for people; ``--json`` has all."""
@@ -21,6 +23,16 @@ _AS_FAR = {
     True: "the replay stopped early (--until); later slots were not compared",
     False: "the recorded run did not finish; it was compared up to its end",
 }
+
+
+HEAD_COUNT = 40
+"""Moments of a slot that are shown from its beginning, where it has more than can be shown."""
+TAIL_COUNT = 80
+"""And to its end."""
+SLOTS_MAX = 60
+"""Slots that get a line each; of more, the last ones."""
+
+_SCORES = {"global": "G", "local": "L"}
 
 
 def replay_output(run: Path, found: Replay, timeline: Timeline | None) -> Output:
@@ -90,3 +102,131 @@ def _end(height: int | None, head: str | None) -> str:
     if height is None or head is None:
         return "-"
     return f"height {height}, {short_digest(head)}"
+
+
+def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterator[Text]:
+    """Yield a bounded account of a replay, and say how to see what is left out."""
+    slots = [(slot, list(each)) for slot, each in groupby(_in_order(timeline), lambda m: m.slot)]
+    parted = None if trace is None or trace.parting is None else trace.parting.line
+    single = len(timeline.instances) == 1
+    who = next(iter(timeline.instances)) if single else "every hospital"
+    up_to = "" if timeline.until is None else f", up to slot {timeline.until}"
+    yield bold(f"what {who} knew and decided"), f"{up_to}; times are simulated"
+    yield ""
+    full = slots[-1:] if timeline.until is not None else []
+    earlier = slots[: len(slots) - len(full)]
+    if len(earlier) > SLOTS_MAX:
+        yield f"… {len(earlier) - SLOTS_MAX} earlier slots left out: see --json"
+    for slot, moments in earlier[-SLOTS_MAX:]:
+        yield _summary(slot, moments, timeline, single=single)
+    for slot, moments in full:
+        yield f"slot {slot} in full" if single else f"slot {slot}, main events"
+        yield from _bounded(moments, parted, single=single)
+    if timeline.until is None:
+        yield from ("", "one slot in full: --until SLOT; everything: --json")
+    elif slots and slots[-1][0] < timeline.until:
+        yield from ("", f"slot {timeline.until} was never opened: the run ends before it")
+    yield ""
+
+
+def _in_order(timeline: Timeline) -> list[Moment]:
+    """By slot, where more than one hospital is told of; of one hospital, as it happened."""
+    return sorted(timeline.moments, key=lambda moment: moment.slot)
+
+
+def _bounded(moments: list[Moment], parted: int | None, *, single: bool) -> Iterator[Text]:
+    hidden = len(moments) - HEAD_COUNT - TAIL_COUNT
+    yield from _lines(moments if hidden <= 0 else moments[:HEAD_COUNT], parted, single=single)
+    if hidden > 0:
+        yield f"  … {hidden} moments left out: see --json"
+        yield from _lines(moments[-TAIL_COUNT:], parted, single=single)
+
+
+def _lines(moments: Iterable[Moment], parted: int | None, *, single: bool) -> Iterator[Text]:
+    for moment in moments:
+        who = "" if single else f"{moment.at:<14}"
+        time = f"{moment.time_us / 1_000_000:11.6f} s"
+        line = Span(
+            f"  {time}  {who}{moment.kind:<14}  {said(moment)}",
+            "neutral" if moment.kind in ("arrives", "sends", "stops timer", "sets timer") else None,
+            bold=moment.kind in ("judges", "decides", "appends"),
+        )
+        differs = parted is not None and moment.line is not None and moment.line >= parted
+        yield (line, bad("  (not what the trace recorded)")) if differs else line
+
+
+def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bool) -> str:
+    """One slot in one line: what was judged, decided and appended, and how much was heard."""
+    start, end = (f"{each.time_us / 1_000_000:.3f}" for each in (moments[0], moments[-1]))
+    counts: dict[str, int] = {}
+    for moment in moments:
+        counts[moment.kind] = counts.get(moment.kind, 0) + 1
+    parts = []
+    if single:
+        parts = [f"judges {_statement(m.words, brief=True)}" for m in moments if m.kind == "judges"]
+        parts += [f"appends {said(m)}" for m in moments if m.kind == "appends"]
+        parts += [
+            f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts
+        ]
+        parts += [f"heard {counts.get('hears', 0)}, said {counts.get('says', 0)} statements"]
+    else:
+        accepted = sum(m.kind == "judges" and m.words.get("accept") is True for m in moments)
+        parts = [f"{accepted} of {counts.get('judges', 0)} judge it good"]
+        parts += [f"{counts.get('appends', 0)} of {len(timeline.instances)} append"]
+        parts += [
+            f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts
+        ]
+    return f"slot {slot:>3}  {start} to {end} s  {'; '.join(parts)}"
+
+
+def said(moment: Moment) -> str:
+    """What a moment says beside its kind."""
+    words = moment.words
+    match moment.kind:
+        case "opens":
+            return f"slot {words['slot']}, led by {words['leader']}"
+        case "arrives":
+            sender = "" if words["from"] == words["by"] else f" from {words['from']}"
+            return f"{words['kind']} of {words['by']}{sender}, slot {words['slot']}"
+        case "sends":
+            return f"{words['kind']}, {words['bytes']} bytes to each peer"
+        case "hears":
+            return f"{words['kind']} of {words['by']}{_of_slot(moment)}: {_statement(words)}"
+        case "says":
+            return f"{words['kind']}: {_statement(words)}"
+        case "judges":
+            return _statement(words)
+        case "sets timer":
+            return f"{words['timer']}, in {_seconds(words['delay_us'])}"
+        case "timer ends" | "stops timer":
+            return str(words["timer"])
+        case "appends":
+            return f"{words['type']} at height {words['height']}, core {words['core']}"
+        case "refuses":
+            return f"{words['from']}: {words['reason']}"
+        case "decides":
+            return f"value {words['value']}"
+        case _:
+            return ", ".join(f"{name} {value}" for name, value in words.items())
+
+
+def _of_slot(moment: Moment) -> str:
+    slot = moment.words.get("slot")
+    return "" if slot == moment.slot else f" (slot {slot})"
+
+
+def _statement(words: Mapping[str, Word], *, brief: bool = False) -> str:
+    """What a statement says, without who, which kind and where; in brief, of what, too."""
+    parts = []
+    if "accept" in words:
+        parts.append(f"{'accept' if words['accept'] else 'reject'} ({words['reason']})")
+    for name, value in words.items():
+        if name in _SCORES and isinstance(value, int):
+            parts.append(f"{_SCORES[name]} {percent(value)}")
+        elif name in ("says", "value", "candidate") and not brief:
+            parts.append(str(value) if name == "says" else f"{name} {value}")
+    return ", ".join(parts)
+
+
+def _seconds(value: Word) -> str:
+    return f"{int(value or 0) / 1_000_000:g} s"

@@ -15,7 +15,7 @@ from tclearn.scenarios.cli.commands.reports import sees as sees_command
 from tclearn.scenarios.cli.output import show
 from tclearn.scenarios.errors import ScenarioError
 from tclearn.scenarios.scenario.provenance import Provenance
-from tclearn.scenarios.views.timeline import HEAD_COUNT, TAIL_COUNT
+from tclearn.scenarios.views.replay import HEAD_COUNT, TAIL_COUNT
 from tests.product.program import in_a_process, one_object, tclearn
 from tests.system.recorded import END, recorded
 
@@ -237,8 +237,8 @@ def test_people_read_a_line_for_each_slot_and_one_slot_in_full(
 def test_what_is_too_long_is_left_out_and_said(
     small: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("tclearn.scenarios.views.timeline.TAIL_COUNT", 5)
-    monkeypatch.setattr("tclearn.scenarios.views.timeline.HEAD_COUNT", 3)
+    monkeypatch.setattr("tclearn.scenarios.views.replay.TAIL_COUNT", 5)
+    monkeypatch.setattr("tclearn.scenarios.views.replay.HEAD_COUNT", 3)
     assert HEAD_COUNT + TAIL_COUNT > 100
     show(replay_command(small, 2, "hospital-1"))
     lines = capfd.readouterr().out.splitlines()

@@ -13,14 +13,13 @@ from tclearn.scenarios.cli.commands.studies import calibrate as calibrate_comman
 from tclearn.scenarios.cli.output import show
 from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.studies.calibration import measure
-from tclearn.scenarios.studies.calibration.measure import RUNS_MAX, calibrate
+from tclearn.scenarios.studies.calibration.measure import GOOD, RUNS_MAX, Counts, calibrate, tally
 from tclearn.scenarios.studies.calibration.result import (
     Calibration,
     chance_of,
     load_calibration,
     to_yaml,
 )
-from tclearn.scenarios.studies.calibration.tally import GOOD, Counts, tally
 from tclearn.scenarios.studies.errors import StudyError
 from tclearn.scenarios.studies.replication import full_outcome
 from tclearn.scenarios.studies.statistics import clustered_interval, rate_interval

@@ -44,12 +44,7 @@ def second_face(statement: Statement, values: tuple[Digest, ...]) -> Statement:
 
 
 def exchange_of(values: Sequence[Digest]) -> Exchange:
-    """Pair the values of a slot: the first with the second, and every further one with the first.
-
-    Args:
-        values: What is known of the slot: the value if its candidate is accepted, if it is
-            rejected, if it is absent.
-    """
+    """Swap the first two values of a slot, and map every further one to the first."""
     if len(values) < 2:
         return {}
     first, second, *others = values

@@ -4,22 +4,35 @@ The seed of a run follows from the scenario's and from its number: how many proc
 which of them is first, changes nothing.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import wait
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import closing
 from itertools import takewhile
 from typing import Final
 
+from tclearn.consensus.statements import REASON_DEADLINE
+
+from ...adversaries import expanded, lying_hospitals
+from ...coalition.outcome import Outcome
+from ...scenario.faults import (
+    Gaussian,
+    LabelFlip,
+    NotANumber,
+    Poison,
+    Scaling,
+    SignFlip,
+    hospital_of,
+)
 from ...scenario.load import scenario_digest
 from ...scenario.scenario import Scenario
 from ...scenario.streams import stream_seed
+from ...scenario.units import format_fraction
 from ...system.workers import POLL_S, WORKERS_MAX, WorkerPool
 from ..cell import versions
 from ..errors import StudyError
 from ..replication import full_outcome
 from .result import Calibration, chance_of
-from .tally import GOOD, Counts, tally
 
 RUNS_MAX: Final = 100_000
 """The most runs."""
@@ -29,6 +42,13 @@ CONFIDENCE: Final = 0.95
 """Of the intervals."""
 
 
+GOOD = "good"
+"""What a candidate is called that nobody poisoned."""
+
+Counts = Mapping[str, tuple[int, int]]
+"""By what was done to a candidate: verdicts that accept, and verdicts."""
+
+
 def calibrate(
     scenario: Scenario,
     runs: int,
@@ -36,14 +56,7 @@ def calibrate(
     progress: Callable[[int], None] = lambda _: None,
     stopped: Callable[[], bool] = lambda: False,
 ) -> Calibration | None:
-    """Measure how likely honest hospitals accept the candidates of a scenario.
-
-    Args:
-        scenario: What is run.
-        runs: How often.
-        workers: In how many processes; with one, in this one.
-        progress: Told how far it is.
-        stopped: Asked between runs whether to stop.
+    """Measure how often honest hospitals accept candidates. One worker means this process.
 
     Returns:
         What was measured; None if it was stopped.
@@ -119,3 +132,57 @@ def _by_run(counted: Sequence[Counts], names: Sequence[str]) -> tuple[list[int],
         [sum(accepted for accepted, _ in each) for each in kept],
         [sum(count for _, count in each) for each in kept],
     )
+
+
+def tally(scenario: Scenario, outcome: Outcome) -> Counts:
+    """Count the verdicts of one run.
+
+    A verdict counts if its hospital neither lies nor poisons, and judged a candidate: one that was
+    recorded, accepted or not. What combines several updates is poisoned if one of them is.
+    """
+    scenario = expanded(scenario)
+    poisons = [fault for fault in scenario.faults if isinstance(fault, Poison)]
+    apart = {*lying_hospitals(scenario.faults), *(fault.hospital for fault in poisons)}
+    made = {
+        row.height: _named(poisons, row.authors, row.height)
+        for row in outcome.rounds
+        if row.authors
+    }
+    found: dict[str, tuple[int, int]] = {}
+    for verdict in outcome.verdicts:
+        what = made.get(verdict.slot)
+        if what is None or hospital_of(verdict.instance) in apart:
+            continue
+        if verdict.reason == REASON_DEADLINE:
+            continue  # it saw no candidate
+        accepted, count = found.get(what, (0, 0))
+        found[what] = (accepted + verdict.accept, count + 1)
+    return dict(sorted(found.items()))
+
+
+def _named(poisons: Iterable[Poison], authors: Iterable[str], slot: int) -> str:
+    """What was done to a candidate: the attacks on its updates."""
+    attacks = {
+        _attack(fault)
+        for fault in poisons
+        if fault.hospital in authors
+        and fault.from_round <= slot
+        and (fault.until_round is None or slot <= fault.until_round)
+    }
+    return " and ".join(sorted(attacks)) or GOOD
+
+
+def _attack(fault: Poison) -> str:
+    match fault:
+        case LabelFlip(fraction_ppm=fraction):
+            return f"label-flip {format_fraction(fraction)}"
+        case SignFlip(factor=factor):
+            return f"sign-flip {factor:g}"
+        case Scaling(factor=factor):
+            return f"scaling {factor:g}"
+        case Gaussian(sigma=sigma):
+            return f"gaussian {sigma:g}"
+        case NotANumber():
+            return "nan"
+        case _:
+            return "poison"

@@ -82,13 +82,7 @@ class Calibration:
 
 
 def chance_of(accepted: Sequence[int], counts: Sequence[int], confidence: float) -> AcceptanceRate:
-    """Put together what was counted in each run.
-
-    Args:
-        accepted: Verdicts that accept, by run.
-        counts: Verdicts, by run: not all 0.
-        confidence: Of the interval.
-    """
+    """Estimate an acceptance rate from the accepting and total verdicts of each run."""
     total, held = sum(counts), sum(accepted)
     interval = clustered_interval(accepted, counts, confidence)
     return AcceptanceRate(

@@ -10,13 +10,7 @@ from .local import LocalEngine
 def choose(
     name: EngineName, workers: int | None, scheduler: str | None, fidelity: Fidelity
 ) -> Engine:
-    """Start an engine.
-
-    Args:
-        name: Which.
-        workers: How many processes of this machine; as many as it has processors if None.
-        scheduler: The address of a Dask scheduler; a cluster on this machine if None.
-        fidelity: What will be computed: workers elsewhere must have what it depends on.
+    """Start an engine. `running.run_study` describes the arguments.
 
     Raises:
         StudyError: There is no such engine, or it cannot be started.
