@@ -10,7 +10,7 @@ docs/own-code.md is the guide, and examples/adversary.py an example.
 """
 
 from tclearn.scenarios.runtime.moves import (
-    Coalition,
+    CoalitionView,
     Corrupt,
     Corrupted,
     Heard,
@@ -23,7 +23,7 @@ from tclearn.scenarios.runtime.moves import (
 )
 
 __all__ = [
-    "Coalition",
+    "CoalitionView",
     "Corrupt",
     "Corrupted",
     "Heard",

@@ -9,12 +9,12 @@ from tclearn.ledger.audit.subject import subject_of
 from ..text.parts import Span, Table
 from ..text.shell import shell_word
 from .audit_report import Place, checked, convicted, coverage, found
-from .page_parts import Part, Section
+from .page_parts import PageSection, Part
 
 
-def audit_section(run: Path, report: AuditReport) -> Section:
+def audit_section(run: Path, report: AuditReport) -> PageSection:
     """Lay out the report of an audit."""
-    return Section(
+    return PageSection(
         "audit",
         "Audit",
         f"An audit ran before this page was written: {'; '.join(checked(report))}. The page itself "

@@ -38,21 +38,21 @@ class StoredBlock:
 
 
 @dataclass(frozen=True, slots=True)
-class Replica:
+class ReplicaBlocks:
     """The blocks of one replica in order, up to the first that cannot be read."""
 
     name: str
     blocks: tuple[StoredBlock, ...]
 
 
-def read_replica(run: Path) -> Replica | None:
+def read_replica(run: Path) -> ReplicaBlocks | None:
     """Read the reference replica; None if it has no block, or the run holds several chains."""
     try:
         directory = undisputed_replica(run)
     except StoreError:
         return None
     blocks = tuple(_blocks(directory))
-    return Replica(directory.name, blocks) if blocks else None
+    return ReplicaBlocks(directory.name, blocks) if blocks else None
 
 
 def _blocks(directory: Path) -> Iterator[StoredBlock]:
@@ -66,7 +66,7 @@ def _blocks(directory: Path) -> Iterator[StoredBlock]:
         return  # the audit says what is wrong with it
 
 
-def excluded(replica: Replica | None) -> tuple[dict[str, str], dict[str, str]]:
+def excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, str]]:
     """The hospitals that recorded evidence convicts, and those in quarantine, with reasons."""
     convicted: dict[str, str] = {}
     quarantined: dict[str, str] = {}
@@ -86,7 +86,7 @@ def excluded(replica: Replica | None) -> tuple[dict[str, str], dict[str, str]]:
     return convicted, quarantined
 
 
-def blocks_table(replica: Replica) -> Table:
+def blocks_table(replica: ReplicaBlocks) -> Table:
     """List the newest blocks."""
     shown = replica.blocks[-ROWS_MAX:]
     left_out = len(replica.blocks) - len(shown)

@@ -16,7 +16,7 @@ from ..text.parts import Table
 from .animation import AnimationPart
 from .chart import BarChart, Chart, Graph, HeatMap, LineChart
 from .drawing import svg
-from .page_parts import Absent, Choice, Page, Part, Section, Verdict
+from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
 from .palette import KINDS, PALETTE
 from .trust_player import TrustPart
 
@@ -140,7 +140,7 @@ def _footer(page: Page) -> Markup:
     return tag("footer", *rows)
 
 
-def _section(section: Section) -> Markup:
+def _section(section: PageSection) -> Markup:
     return tag(
         "section",
         tag("h2", section.title, id=f"{section.key}-title"),

@@ -48,7 +48,7 @@ Part: TypeAlias = Chart | Table | Absent | Choice | AnimationPart | TrustPart
 
 
 @dataclass(frozen=True, slots=True)
-class Section:
+class PageSection:
     """A part of the page that a reader can go to."""
 
     key: str
@@ -79,7 +79,7 @@ class Page:
     """What came out."""
     facts: tuple[tuple[str, str], ...]
     """Name and value of what one wants to know first."""
-    sections: tuple[Section, ...]
+    sections: tuple[PageSection, ...]
     """The rest, in order."""
     repeat: tuple[tuple[str, str], ...]
     """Name and value of what repeats it: commands, digests, versions."""

@@ -23,9 +23,9 @@ from ..text.words import plural
 from .animation import AnimationPart, gather
 from .audit_part import audit_section
 from .audit_report import MEANINGS
-from .blocks import Replica, blocks_table, read_replica
+from .blocks import ReplicaBlocks, blocks_table, read_replica
 from .measured import Measured, measure
-from .page_parts import Absent, Page, Part, Section, Verdict
+from .page_parts import Absent, Page, PageSection, Part, Verdict
 from .run_charts import judgement_charts, learning_charts, traffic_charts
 from .screening_part import screening_section
 from .security_charts import security_parts
@@ -74,14 +74,14 @@ def run_page(
             *_outcome(run),
             *screening_section(run),
             *([] if audit is None else [audit_section(run.path, audit)]),
-            Section(
+            PageSection(
                 "cost",
                 "Time and traffic",
                 "Time is simulated from a cost profile. Messages have their real sizes; what the "
                 "transport's encryption adds is computed from its format.",
                 tuple(_or_absent("Latency, messages and costs", lambda: traffic_charts(run))),
             ),
-            Section(
+            PageSection(
                 "trust",
                 "Trust",
                 "Each hospital declares a quorum set: the hospitals it waits for before it takes a "
@@ -91,14 +91,14 @@ def run_page(
                     quorum_set_table(scenario),
                 ),
             ),
-            Section(
+            PageSection(
                 "messages",
                 "Messages and votes",
                 "One slot as it happened. Play it, or go through it step by step.",
                 (played,),
             ),
             _ledger(run, replica),
-            Section(
+            PageSection(
                 "security",
                 "Measures and principles",
                 "Computed from this run and its audit. They describe this run and prove nothing.",
@@ -109,7 +109,7 @@ def run_page(
     )
 
 
-def _setup(run: RunResult) -> Section:
+def _setup(run: RunResult) -> PageSection:
     """What was run."""
     scenario = run.scenario
     faults = (
@@ -121,24 +121,24 @@ def _setup(run: RunResult) -> Section:
         f"{plural(scenario.rounds, 'round')} (scheme {scenario.training.scheme}) and agree by "
         f"{protocol}. To repeat the run:"
     )
-    return Section("scenario", "Scenario", words, (faults,), run.facts.repeat or "")
+    return PageSection("scenario", "Scenario", words, (faults,), run.facts.repeat or "")
 
 
-def _outcome(run: RunResult) -> Iterator[Section]:
+def _outcome(run: RunResult) -> Iterator[PageSection]:
     """What the tables and the summary of the run say."""
-    yield Section(
+    yield PageSection(
         "learning",
         "Learning",
         "Each round has one candidate model. All hospitals know the validation set G.",
         tuple(_or_absent("Score and loss per round", lambda: learning_charts(run))),
     )
-    yield Section(
+    yield PageSection(
         "judgement",
         "Judgement",
         "Each hospital validates each candidate on G and on local patients (L), then votes.",
         tuple(_or_absent("Scores and votes", lambda: judgement_charts(run))),
     )
-    yield Section(
+    yield PageSection(
         "invariants",
         "Invariants",
         "The simulator checks these properties from outside the hospitals. The author of the "
@@ -147,8 +147,8 @@ def _outcome(run: RunResult) -> Iterator[Section]:
     )
 
 
-def _ledger(run: RunResult, replica: Replica | None) -> Section:
-    return Section(
+def _ledger(run: RunResult, replica: ReplicaBlocks | None) -> PageSection:
+    return PageSection(
         "ledger",
         "Ledger",
         "Every hospital has its own replica. To read a replica with all fields and signatures:",
@@ -284,7 +284,7 @@ def _faults(scenario: Scenario) -> Scenario:
         return scenario
 
 
-def _animation(run: RunResult, replica: Replica | None, asked: Sequence[int]) -> Part:
+def _animation(run: RunResult, replica: ReplicaBlocks | None, asked: Sequence[int]) -> Part:
     scenario = _faults(run.scenario)
     special = dict(_special(run, replica))
     try:
@@ -296,7 +296,7 @@ def _animation(run: RunResult, replica: Replica | None, asked: Sequence[int]) ->
     return found or Absent("The messages", "the trace of this run names no slot")
 
 
-def _special(run: RunResult, replica: Replica | None) -> Iterator[tuple[int, str]]:
+def _special(run: RunResult, replica: ReplicaBlocks | None) -> Iterator[tuple[int, str]]:
     """Slots that are worth a look, the most interesting first, and why."""
     blocks = () if replica is None else tuple(each.block.core for each in replica.blocks[1:])
     for name, each in _times(run):

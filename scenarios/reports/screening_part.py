@@ -8,7 +8,7 @@ from ..runs.results import RunResult
 from ..screening.result import Screening
 from ..text.parts import Table
 from ..text.shell import shell_word
-from .page_parts import Absent, Part, Section
+from .page_parts import Absent, PageSection, Part
 
 _WORDS: Final = (
     "Once the run had ended, its model screened patients of the test set T. Record and model were "
@@ -34,7 +34,7 @@ _ROWS: Final[Mapping[str, str]] = {
 _ITEMS: Final = ("record", "model", "score")
 
 
-def screening_section(run: RunResult) -> Iterator[Section]:
+def screening_section(run: RunResult) -> Iterator[PageSection]:
     """Yield the section of a run whose scenario has a screening."""
     if run.scenario.screening is None:
         return
@@ -43,7 +43,7 @@ def screening_section(run: RunResult) -> Iterator[Section]:
     if found is not None:
         parts = (_measured(found), _sees(found))
     command = f"tclearn screen {shell_word(str(run.path))}"
-    yield Section("screening", "Screening under encryption", _WORDS, parts, command)
+    yield PageSection("screening", "Screening under encryption", _WORDS, parts, command)
 
 
 def _measured(found: Screening) -> Table:

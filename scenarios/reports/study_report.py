@@ -11,7 +11,7 @@ from ..studies.results import StudyResults
 from ..studies.store import RESULTS_FILE, SUMMARY_FILE, read_json
 from ..text.parts import Span, Table, Text
 from ..text.words import or_dash, percent, plural, threshold_words
-from .page_parts import Absent, Page, Part, Section, Verdict
+from .page_parts import Absent, Page, PageSection, Part, Verdict
 from .study_axes import axes_of, value_words
 from .study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
 from .study_measures import estimate_words, scale_of, words_of
@@ -30,7 +30,7 @@ def study_page(study: StudyResults) -> Page:
     results = study.summary
     facts_of(results, study.path / RESULTS_FILE)
     sections = [
-        Section(
+        PageSection(
             "expectations",
             "Expectations",
             "What the author of the study expects, and what came out.",
@@ -39,7 +39,7 @@ def study_page(study: StudyResults) -> Page:
     ]
     if results["thresholds"]:
         sections.append(
-            Section(
+            PageSection(
                 "thresholds",
                 "Thresholds",
                 "The greatest number of faulty hospitals with which the property still holds, as "
@@ -53,17 +53,17 @@ def study_page(study: StudyResults) -> Page:
             "How often the property holds, by the share of faulty hospitals. Dashed is what theory "
             "says; it is no measurement."
         )
-        sections.append(Section("curves", "Curves", words, curves))
+        sections.append(PageSection("curves", "Curves", words, curves))
     estimates = (*estimate_parts(results), *heat_map_parts(results))
     if estimates:
         words = "What the question asks of each cell, along the axes of the study."
-        sections.append(Section("cells-drawn", "Along the axes", words, estimates))
+        sections.append(PageSection("cells-drawn", "Along the axes", words, estimates))
     others = tuple(other_parts(results))
     if others:
         words = "What else the replications say: means with their intervals, and rates."
-        sections.append(Section("measures", "Other measures", words, others))
+        sections.append(PageSection("measures", "Other measures", words, others))
     sections.append(
-        Section("cells", "Cells", "Every point of all axes, in numbers.", (_cells(results),))
+        PageSection("cells", "Cells", "Every point of all axes, in numbers.", (_cells(results),))
     )
     return Page(
         "tclearn · report of a study",

@@ -13,7 +13,7 @@ from ..scenario.faults import Crash, Poison
 from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
 from ..text.parts import Role, Table
-from .blocks import Replica, excluded
+from .blocks import ReplicaBlocks, excluded
 from .chart import Graph, GraphNode, Symbol
 
 FORCES_MAX: Final = 150
@@ -35,7 +35,7 @@ _KINDS: Final[Mapping[str, tuple[str, Role, Symbol]]] = {
 def trust_chart(
     scenario: Scenario,
     expanded: Scenario,
-    replica: Replica | None,
+    replica: ReplicaBlocks | None,
     charged: Sequence[Charge],
 ) -> Graph:
     """Draw whom the hospitals of a scenario trust.

@@ -25,8 +25,6 @@ from ..runtime.barrier import Barrier
 from ..runtime.directory import (
     SCENARIO_FILE,
     RunDirectory,
-    check_writable,
-    make_default_directory,
     replica_name,
 )
 from ..runtime.findings import Ending
@@ -43,9 +41,9 @@ from .results import RunResult
 from .summary import (
     FAILED,
     RUNNING,
-    GivenAway,
-    Judged,
+    InvariantResult,
     Loss,
+    PrivacySummary,
     ReplicaEnd,
     Score,
     Signatures,
@@ -63,14 +61,14 @@ Progress = Callable[["RoundRow"], None]
 """Told of each height as the first hospital records it."""
 
 
-class Stop(Protocol):
+class StopSource(Protocol):
     """Asks a run to stop between two events."""
 
     def signal(self) -> int | None:
         """Return the signal that asks for it, if one came."""
 
 
-Stopping = Callable[[], AbstractContextManager[Stop]]
+Stopping = Callable[[], AbstractContextManager[StopSource]]
 """Entered once a run has begun to write: from then on it is asked to stop, and not just ended."""
 
 
@@ -85,13 +83,13 @@ class _Never:
         """None came."""
 
 
-def _never() -> AbstractContextManager[Stop]:
+def _never() -> AbstractContextManager[StopSource]:
     return nullcontext(_Never())
 
 
 def check_ready(scenario: Scenario, out: Path | None) -> None:
     """Raise the errors of `run` that can be found without loading torch, which takes seconds."""
-    check_writable(out or RUNS_FOLDER)
+    RunDirectory(out or RUNS_FOLDER).check_writable()
     if out is not None:
         RunDirectory(out).check_free()
     load_profile(scenario.costs)
@@ -140,7 +138,9 @@ def run(
         repeat=repeat or command_line(["tclearn", "run", SCENARIO_FILE]),
     )
     with stopping() as stop:
-        directory = RunDirectory(out or make_default_directory(RUNS_FOLDER, scenario.name))
+        directory = (
+            RunDirectory(out) if out else RunDirectory.next_free(RUNS_FOLDER / scenario.name)
+        )
         text, inputs = packed(scenario, directory.path)
         directory.create(text, beginning.as_json(), inputs)
         return _carried_out(directory, scenario, coalition, beginning, progress, stop)
@@ -192,7 +192,7 @@ def _carried_out(
     coalition: "Coalition",
     beginning: Summary,
     progress: Progress,
-    stop: Stop,
+    stop: StopSource,
     barrier: Barrier | None = None,
 ) -> RunResult:
     """Play a run, or the rest of one, and write down what came out."""
@@ -280,7 +280,7 @@ def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" =
         reason=outcome.reason or None,
         as_expected=outcome.as_expected,
         verdicts={
-            invariant.value: Judged(
+            invariant.value: InvariantResult(
                 finding.status.value,
                 outcome.expected[invariant].value,
                 finding.reason,
@@ -298,7 +298,9 @@ def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" =
         trigger_success=None if found is None else found.triggered,
         privacy=None
         if given_away is None
-        else GivenAway(**{each.name: getattr(given_away, each.name) for each in fields(GivenAway)}),
+        else PrivacySummary(
+            **{each.name: getattr(given_away, each.name) for each in fields(PrivacySummary)}
+        ),
         accused=dict(outcome.accused),
         suspected=dict(outcome.suspected) or None,
         quarantined_honest=outcome.quarantined_honest,

@@ -49,7 +49,7 @@ class ReplicaEnd:
 
 
 @dataclass(frozen=True, slots=True)
-class Judged:
+class InvariantResult:
     """What became of an invariant."""
 
     verdict: str
@@ -88,7 +88,7 @@ class Loss:
 
 
 @dataclass(frozen=True, slots=True)
-class GivenAway:
+class PrivacySummary:
     """The privacy loss of a run; the fields are those of `PrivacyLoss`."""
 
     level: str
@@ -159,7 +159,7 @@ class Summary:
     """Why it failed, or stopped before its end by itself."""
     as_expected: bool | None = None
     """Whether every invariant came out as the scenario's author expects."""
-    verdicts: Mapping[str, Judged] = field(default_factory=dict)
+    verdicts: Mapping[str, InvariantResult] = field(default_factory=dict)
     """What became of each invariant; none until the run stops."""
     accepted: int | None = None
     """Models accepted."""
@@ -183,7 +183,7 @@ class Summary:
     """The adaptive norm bound in each round."""
     search: SearchResult | None = None
     """What the search for a poisoner did."""
-    privacy: GivenAway | None = None
+    privacy: PrivacySummary | None = None
     """What updates say of patients, where they are noised."""
     accused: Mapping[str, int] | None = None
     """By node, how many of its lies its own signatures prove."""
@@ -211,7 +211,7 @@ class Summary:
     """Heights from which it went on after it had been stopped."""
 
     @property
-    def unexpected(self) -> Mapping[str, Judged]:
+    def unexpected(self) -> Mapping[str, InvariantResult]:
         """The invariants that did not come out as the scenario's author expects."""
         return {name: each for name, each in self.verdicts.items() if not each.as_expected}
 

@@ -12,7 +12,7 @@ from ..text.words import percent, plural, seconds, size
 from .defences import defence_rows
 from .dosing import dosing_rows
 from .norm_proofs import proof_rows
-from .summary import FAILED, RUNNING, Cheats, GivenAway, Judged, Summary
+from .summary import FAILED, RUNNING, Cheats, InvariantResult, PrivacySummary, Summary
 
 _ENDS = {
     RUNNING: "running, or killed",
@@ -46,7 +46,7 @@ def _status(facts: Summary) -> str:
     return f"{words}: {facts.reason}" if facts.reason else words
 
 
-def _judged(invariant: Judged) -> str:
+def _judged(invariant: InvariantResult) -> str:
     if invariant.as_expected:
         return invariant.verdict
     return f"{invariant.verdict}, expected {invariant.expected}: {invariant.reason}"
@@ -111,7 +111,7 @@ def cheat_rows(cheats: Cheats) -> Iterator[tuple[str, str]]:
     yield "cheat 2", f"tried after the run: encrypting another update than the proven one {effect}"
 
 
-def privacy_words(loss: GivenAway) -> str:
+def privacy_words(loss: PrivacySummary) -> str:
     """The privacy loss of a run, rounded up, with its limits."""
     ends = (each(loss.epsilon.values(), default=0) for each in (min, max))
     low, high = (f"{math.ceil(round(each * 100, 6)) / 100:.2f}" for each in ends)

@@ -194,13 +194,3 @@ class RunDirectory(ResultDirectory):
 def replica_name(instance: str) -> str:
     """The folder of an instance's replica."""
     return instance.replace("/", ".")
-
-
-def check_writable(path: Path) -> None:
-    """Check that a run could be written there."""
-    RunDirectory(path).check_writable()
-
-
-def make_default_directory(parent: Path, scenario: str) -> Path:
-    """Create the next free directory for a run of a scenario."""
-    return RunDirectory.next_free(parent / scenario).path

@@ -17,7 +17,7 @@ def _line() -> int:
 
 
 @dataclass(frozen=True)
-class Coalition:
+class CoalitionView:
     """What an adversary knows from the beginning."""
 
     hospitals: tuple[NodeId, ...]

@@ -27,7 +27,7 @@ from ..scenario.own_code import STEP_SECONDS_MAX, Own, own
 from ..scenario.streams import stream_seed
 from .clock import Scheduler
 from .moves import (
-    Coalition,
+    CoalitionView,
     Corrupt,
     Corrupted,
     Event,
@@ -105,7 +105,7 @@ class OwnAdversary:
         self._busy = False
         hospitals = tuple(sorted(trust.nodes, key=natural))
         chance = Random(stream_seed(seed, "own-adversary"))  # noqa: S311 (it is to repeat itself)
-        coalition = Coalition(hospitals, tuple(named), trust, chance)
+        coalition = CoalitionView(hospitals, tuple(named), trust, chance)
         self._own = adversary.calling(
             lambda: adversary.made(coalition), "when it was made", STEP_SECONDS_MAX
         )

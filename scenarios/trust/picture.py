@@ -16,7 +16,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..reports.chart import Graph, GraphNode, Symbol
 from ..reports.document import render
-from ..reports.page_parts import Page, Section, Verdict
+from ..reports.page_parts import Page, PageSection, Verdict
 from ..reports.trust_player import NODES_MAX, TrustPart
 from ..text.parts import Role, Table
 from .graph import ORGANISATION, TrustNode
@@ -49,7 +49,7 @@ def picture(report: QuorumAnalysis) -> str:
     )
     words = "A line joins a node with the members of its quorum set."
     answers = tuple((each,) for each in sentences(report))
-    section = Section(
+    section = PageSection(
         "trust",
         "Trust graph",
         words,
@@ -70,7 +70,7 @@ def picture(report: QuorumAnalysis) -> str:
     )
 
 
-def _played(report: QuorumAnalysis) -> Section | None:
+def _played(report: QuorumAnalysis) -> PageSection | None:
     """The nodes of the core, to let them fail and lie; None where there are none, or too many."""
     core = {each.node: each.attributes for each in report.graph.members if each.node in report.core}
     if not 1 <= len(core) <= NODES_MAX:
@@ -92,7 +92,7 @@ def _played(report: QuorumAnalysis) -> Section | None:
         "Click a node of the core once to let it fail, twice to let it lie. Colours show one "
         "smallest set of each kind: others of its size may do the same."
     )
-    return Section("try", "Who fails, who lies?", words, (part,))
+    return PageSection("try", "Who fails, who lies?", words, (part,))
 
 
 def _verdict(report: QuorumAnalysis) -> Verdict:
