@@ -91,7 +91,7 @@ def _fault(error: Exception) -> Never:
     """Say that something is broken: a library, or this program."""
     _check_libraries(error)
     traceback.print_exception(error)
-    say("this is a fault of tclearn; please report it with the lines above")
+    say("this is a bug in tclearn; please report it with the lines above")
     sys.exit(FAULT_STATUS)
 
 
@@ -116,7 +116,7 @@ def _sentence(error: Exception) -> str:
         what = error.strerror or str(error)
         return what if error.filename is None else f"{error.filename}: {what}"
     if isinstance(error, MemoryError):
-        return "out of memory; take fewer hospitals, a smaller model or a smaller data file"
+        return "out of memory; use fewer hospitals, a smaller model or a smaller data file"
     return str(error)
 
 

@@ -16,7 +16,7 @@ _NAMES_MAX = 6
 
 
 def warn_of_disjoint_quorums(scenario: Scenario) -> None:
-    """Warn, with a witness, where two sides can decide apart without a lie.
+    """Warn, with an example, if two quorums are disjoint.
 
     Not where the scenario's author expects it.
     """
@@ -32,6 +32,6 @@ def warn_of_disjoint_quorums(scenario: Scenario) -> None:
         first, second = (f"{{{first_of(sorted(side, key=natural), _NAMES_MAX)}}}" for side in found)
         say(
             f"warning: {first} and {second} are two quorums without a common hospital: they can "
-            "decide apart without a lie\n"
+            "decide differently even if all hospitals are honest\n"
             "see tclearn quorums, or expect: {agreement: violated}"
         )

@@ -139,7 +139,7 @@ def passed_over(report: AuditReport) -> Iterator[str]:
     """What lies in the ledger's folders and is no part of it, in a sentence."""
     names = report.passed_over
     if names:
-        yield f"not read, for no ledger has such files: {first_of(names, _NAMES_MAX)}"
+        yield f"ignored (not part of a ledger): {first_of(names, _NAMES_MAX)}"
 
 
 def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
@@ -181,12 +181,12 @@ def _sections(report: AuditReport, place: Place) -> Iterator[tuple[str, Sequence
     faulty: list[Part] = []
     for sentence, command in convicted(report, place):
         faulty += [sentence, Span(command, code=True)]
-    yield "Faulty hospitals", faulty or ["The audited signatures prove no hospital faulty."]
+    yield "Convicted", faulty or ["The audited files convict no hospital."]
     levels = ", ".join(words for level, words in _LEVELS.items() if level <= report.level)
     head, *rows = coverage(report)
     yield "Checks", [f"{levels}.", *checked(report), *passed_over(report), Table(head, rows)]
     yield "Findings", [_list(tuple(found(report, place)))]
-    yield "Not ruled out", [_list(report.not_ruled_out)]
+    yield "Not ruled out by this audit", [_list(report.not_ruled_out)]
     again = command_line(["tclearn", "audit", str(place.path), "--level", report.level.name])
     yield "Repeating this audit", [Span(again, code=True)]
 

@@ -241,7 +241,7 @@ def _player(part: AnimationPart) -> Markup:
         )
     if part.refused:
         asked = ", ".join(map(str, part.refused))
-        words.append(f"Asked for, and too large for a page: slot {asked}.")
+        words.append(f"Requested, but too large for a page: slot {asked}.")
     note = tag("p", " ".join(words), class_="quiet") if words else None
     return tag("div", tag("div", _without_scripts(), id="animation-view"), note)
 

@@ -60,7 +60,7 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
     return LineChart(
         "accuracy",
         "Score of each candidate on G",
-        f"The score is {run.scenario.validation.score}. The line is the model in force.",
+        f"The score is {run.scenario.validation.score}. The line is the current model.",
         ChartAxis("round", whole=True),
         ChartAxis("score on G", percent=True),
         tuple(line for line in lines if line.x),
@@ -78,7 +78,7 @@ def _in_force(run: RunResult, rounds: "pd.DataFrame") -> Line:
             now = int(row.global_score)
         x.append(int(row.height))
         y.append(None if now is None else now / _MILLION)
-    return Line("model in force", tuple(x), tuple(y), "global", "steps")
+    return Line("current model", tuple(x), tuple(y), "global", "steps")
 
 
 def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
@@ -149,7 +149,7 @@ def _scores(
     return HeatMap(
         f"scores-{on}",
         f"Scores on {letter}",
-        f"Each hospital's measurement on {letter}, {whose}. A cross marks a refusal, a gap a "
+        f"Each hospital's measurement on {letter}, {whose}. A cross marks a rejection, a gap a "
         "score that was not measured.",
         ChartAxis("round"),
         ChartAxis(""),
@@ -212,7 +212,7 @@ def _votes(run: RunResult) -> BarChart:
     return BarChart(
         "votes",
         "Verdicts per round",
-        "The verdicts in each record. A record may be sealed before all verdicts have arrived.",
+        "The verdicts in each block. A block may be committed before all verdicts have arrived.",
         ChartAxis("height", whole=True),
         ChartAxis("verdicts"),
         heights,
@@ -263,7 +263,7 @@ def _latency(run: RunResult) -> LineChart:
     return LineChart(
         "latency",
         "Latency per round",
-        "Simulated time between two records: training, validation and agreement.",
+        "Simulated time between two blocks: training, validation and agreement.",
         ChartAxis("height", whole=True),
         ChartAxis("milliseconds", low=0),
         tuple(lines),

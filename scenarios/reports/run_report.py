@@ -203,8 +203,8 @@ def _stated(run: RunResult) -> Verdict:
     if run.status == RUNNING:
         return Verdict(
             "unsure",
-            "The run did not come to an end",
-            "It is still going on, or it was killed; what it recorded until now is below.",
+            "The run did not finish",
+            "It is still running or was killed. This page shows what it has recorded.",
         )
     if run.status == Ending.INTERRUPTED:
         return Verdict(
@@ -237,7 +237,7 @@ def _invariants(run: RunResult) -> Part:
             )
         )
     if not rows:
-        return Absent("The invariants", f"the run is {run.status}: they are told when it stops")
+        return Absent("The invariants", f"the run is {run.status}: they are reported when it stops")
     columns = ("invariant", "verdict", "expected", "why")
     return Table(columns, tuple(rows), key="invariants")
 

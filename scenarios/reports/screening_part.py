@@ -16,16 +16,16 @@ _WORDS: Final = (
 )
 _ROWS: Final[Mapping[str, str]] = {
     "patients": "patients screened",
-    "same_class": "told the same as in clear",
-    "same_as_learned": "told the same as by the learned model",
+    "same_class": "classified as in plaintext",
+    "same_as_learned": "classified as by the trained model",
     "auc_learned": "AUC of the learned model",
     "auc_encrypted": "AUC encrypted",
-    "worst_error": "worst error of a score",
-    "patient_ms": "patient encrypts and opens, ms",
+    "worst_error": "largest error of a score",
+    "patient_ms": "patient encrypts and decrypts, ms",
     "researcher_ms": "researcher encrypts the model, ms",
     "cloud_ms": "cloud computes, ms",
-    "keys_ms": "keys, once for a patient, ms",
-    "key_bytes": "keys, once for a patient, bytes",
+    "keys_ms": "keys, once per patient, ms",
+    "key_bytes": "keys, once per patient, bytes",
     "record_bytes": "a record, bytes",
     "model_bytes": "a model, bytes",
     "score_bytes": "a score, bytes",
@@ -57,7 +57,7 @@ def _sees(found: Screening) -> Table:
         (role, *("yes" if name in what else "no" for name in _ITEMS))
         for role, what in found.sees.items()
     )
-    about = "Tried with everything that each role made or was handed, for one patient."
+    about = "Tried with everything that each role created or received, for one patient."
     return Table(
         ("role", *_ITEMS), rows, key="screening-sees", title="Who can read what", about=about
     )

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ..scenario.faults import Crash, Fault, Partition
 from ..scenario.scenario import Scenario
 from ..text.parts import Table
-from ..text.words import first_of, listed, plural, seconds
+from ..text.words import first_of, listed, seconds
 from .chart import Band
 
 if TYPE_CHECKING:
@@ -86,7 +86,7 @@ def _spans(scenario: Scenario) -> Iterator[tuple[str, int, int | None]]:
         match fault:
             case Partition(from_round=None):
                 yield (
-                    f"network cut in {plural(len(fault.groups), 'part')}",
+                    f"partition into {len(fault.groups)} groups",
                     fault.start_us,
                     fault.heal_us,
                 )

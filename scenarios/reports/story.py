@@ -33,10 +33,10 @@ def _disturbed(scenario: Scenario) -> Iterator[str]:
     for fault in scenario.faults:
         if isinstance(fault, Partition) and fault.from_round is None:
             end = "for good" if fault.heal_us is None else f"until {seconds(fault.heal_us)}"
-            yield f"The network was cut at {seconds(fault.start_us)} {end}"
+            yield f"The network was partitioned at {seconds(fault.start_us)} {end}"
         elif isinstance(fault, Partition):
             last = "on" if fault.until_round is None else f"to round {fault.until_round}"
-            yield f"The network was cut from round {fault.from_round} {last}"
+            yield f"The network was partitioned from round {fault.from_round} {last}"
     crashed = dict.fromkeys(fault.hospital for fault in scenario.faults if isinstance(fault, Crash))
     if crashed:
         yield f"{_named(list(crashed), 'hospital')} crashed"

@@ -33,7 +33,7 @@ def study_page(study: StudyResults) -> Page:
         PageSection(
             "expectations",
             "Expectations",
-            "What the author of the study expects, and what came out.",
+            "The expectations of the study's author, compared with the results.",
             (_expectations(results),),
         )
     ]
@@ -43,27 +43,27 @@ def study_page(study: StudyResults) -> Page:
                 "thresholds",
                 "Thresholds",
                 "The greatest number of faulty hospitals with which the property still holds, as "
-                "it was located, beside what theory says.",
+                "measured and as predicted by theory.",
                 (*threshold_parts(results), _thresholds(results)),
             )
         )
     curves = tuple(rate_parts(results))
     if curves:
         words = (
-            "How often the property holds, by the share of faulty hospitals. Dashed is what theory "
-            "says; it is no measurement."
+            "How often the property holds, by the share of faulty hospitals. Dashed lines are "
+            "theory, not measurements."
         )
         sections.append(PageSection("curves", "Curves", words, curves))
     estimates = (*estimate_parts(results), *heat_map_parts(results))
     if estimates:
-        words = "What the question asks of each cell, along the axes of the study."
+        words = "The estimate for each cell, plotted along the axes of the study."
         sections.append(PageSection("cells-drawn", "Along the axes", words, estimates))
     others = tuple(other_parts(results))
     if others:
-        words = "What else the replications say: means with their intervals, and rates."
+        words = "Further measures: means with confidence intervals, and rates."
         sections.append(PageSection("measures", "Other measures", words, others))
     sections.append(
-        PageSection("cells", "Cells", "Every point of all axes, in numbers.", (_cells(results),))
+        PageSection("cells", "Cells", "All points of the parameter grid.", (_cells(results),))
     )
     return Page(
         "tclearn · report of a study",
@@ -81,7 +81,7 @@ def _verdict(results: Mapping[str, Any]) -> Verdict:
     expected = results["expectations"]
     met = sum(bool(each["met"]) for each in expected)
     if not expected:
-        return Verdict("unsure", "Nothing was expected", "The study says what came out, no more.")
+        return Verdict("unsure", "No expectations", "The study only reports its results.")
     if results["as_expected"]:
         count = f"{met} of {plural(len(expected), 'expectation')} met"
         first = f": {expected[0]['expects']} ({expected[0]['found']})" if met == 1 else ""

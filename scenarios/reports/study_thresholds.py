@@ -78,7 +78,7 @@ def _threshold_lines(results: Results, where: Where, lines: str | None) -> Chart
     most = max(y for line in drawn for y in line.y if y is not None)
     return LineChart(
         "thresholds",
-        titled("Share of faulty hospitals that is tolerated", where, results),
+        titled("Tolerated share of faulty hospitals", where, results),
         "Points are measured by simulation, dashed lines computed from the quorum sets.",
         ChartAxis("hospitals", whole=True),
         ChartAxis("greatest tolerated share", 0.0, max(0.5, most) * 1.08, percent=True),
@@ -103,7 +103,7 @@ def _threshold_bars(results: Results) -> Chart | None:
     )
     return BarChart(
         "thresholds",
-        "Faulty hospitals that are tolerated",
+        "Tolerated number of faulty hospitals",
         "Measured by simulation, with theory for comparison.",
         ChartAxis(""),
         ChartAxis("greatest tolerated number", whole=True),

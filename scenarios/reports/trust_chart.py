@@ -90,15 +90,15 @@ def _rule(scenario: Scenario) -> str:
         return f"Everybody trusts {protocol.authority} alone."
     match protocol.rule:
         case "majority":
-            return "Everybody trusts more than half of all."
+            return "Each hospital requires more than half of all."
         case "two-thirds":
-            return "Everybody trusts more than two thirds of all."
+            return "Each hospital requires more than two thirds of all."
         case "quorum-sets":
             return "Quorum sets are declared one by one."
         case "quorum":
             return f"Everybody trusts any {protocol.quorum} of all."
         case share:
-            return f"Everybody trusts more than {share} of all."
+            return f"Each hospital requires more than {share} of all."
 
 
 def _words(quorum_set: QuorumSet) -> str:

@@ -30,9 +30,7 @@ def resume_points(path: Path) -> Mapping[str, Resume]:
     try:
         report = json.loads(read_input(path))
         if report["verdict"] == Judgement.INVALID.value or report["level"] < Level.L2:
-            raise StoreError(
-                f"{path}: only a report without findings, of level L2 or above, serves"
-            )
+            raise StoreError(f"{path}: expected a report of level L2 or above, without findings")
         return {
             each["node"]: Resume(each["size"], _digest(each["root"]), str(path))
             for each in report["replicas"]

@@ -44,7 +44,7 @@ def read_table(path: Path, columns: Mapping[str, Kind]) -> pd.DataFrame:
     except OSError as error:
         raise ReportError(f"cannot read {path}: {error.strerror}") from None
     except (ValueError, csv.Error):
-        raise _damaged(path, "it is no table of comma-separated values") from None
+        raise _damaged(path, "it is not a CSV table") from None
     missing = [name for name in columns if name not in header]
     if missing:
         what = f"it has no column {missing[0]}; another version of tclearn may have written it"
@@ -58,7 +58,9 @@ def read_table(path: Path, columns: Mapping[str, Kind]) -> pd.DataFrame:
         try:
             read[name] = _column([row[place] for row in rows], kind)
         except (ValueError, KeyError, OverflowError):
-            raise _damaged(path, f"column {name} holds what is no {kind}") from None
+            raise _damaged(
+                path, f"column {name} holds a value that is not of type {kind}"
+            ) from None
     return pd.DataFrame(read)
 
 

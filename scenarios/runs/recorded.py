@@ -129,7 +129,7 @@ def _found(file: Path, wanted: str, run: Path, given: Path | None) -> Path | Non
     if digest == wanted:
         return there
     raise ScenarioError(
-        f"--data: {there} is not what the run learned from: expected a file of SHA-256 "
+        f"--data: {there} is not the training data of the run: expected a file of SHA-256 "
         f"{wanted}, found {digest or 'nothing that can be read'}"
     )
 

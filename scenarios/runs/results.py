@@ -200,7 +200,7 @@ def load_run(directory: str | Path) -> RunResult:
 
 def _scenario(run: Path) -> Scenario:
     if not (run / SCENARIO_FILE).is_file():
-        raise ReportError(f"{run} is not a whole run: it has no {SCENARIO_FILE}")
+        raise ReportError(f"{run} is not a complete run: it has no {SCENARIO_FILE}")
     try:
         return unpacked(run)
     except ScenarioError as error:
@@ -214,5 +214,5 @@ def _event(line: bytes, path: Path, number: int) -> dict[str, Any]:
     except (ValueError, RecursionError):
         found = None
     if not isinstance(found, dict) or not {"time_us", "event", "at"} <= found.keys():
-        raise ReportError(f"{path}:{number} is damaged: it is no event of a run")
+        raise ReportError(f"{path}:{number} is damaged: it is not a trace event")
     return found

@@ -25,7 +25,7 @@ def inputs_to_go_on(run: Path, data: Path | None) -> Inputs:
         StoreError: It cannot: the run has ended, has no barrier, or other versions made it.
     """
     if read_summary(run).status == Ending.FINISHED:
-        raise StoreError(f"{run} has come to its end; nothing is left to be done")
+        raise StoreError(f"{run} has finished; there is nothing to resume")
     genesis = read_genesis_file(segment_path(undisputed_replica(run), 0)).core.body
     if not isinstance(genesis, Genesis):
         raise StoreError(f"{run} holds no genesis")
@@ -37,7 +37,7 @@ def inputs_to_go_on(run: Path, data: Path | None) -> Inputs:
         raise StoreError(f"{run} cannot go on: {found[0]}")
     if found.scenario.ledger.barrier_every is None:
         raise StoreError(
-            f"{run} cannot go on: its scenario has no barriers; set ledger.barrier_every to a "
+            f"{run} cannot be resumed: its scenario has no barriers; set ledger.barrier_every to a "
             "number of blocks for runs that may be stopped"
         )
     _check_replicas(run, {replica_name(each) for each in expanded(found.scenario).instances})

@@ -60,7 +60,7 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
     if facts.proofs is not None:
         yield from proof_rows(facts.proofs)
     if facts.screening is not None:
-        told = f"{facts.screening.same_class:.1%} told the same as in clear"
+        told = f"{facts.screening.same_class:.1%} classified as in plaintext"
         yield "screened", f"{facts.screening.patients} patients under encryption, {told}"
         yield from facts.screening.diagnoses.rows() if facts.screening.diagnoses else ()
     if facts.test_score is not None:
@@ -73,12 +73,12 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
         yield from dosing_rows(facts.dosing)
     for faulty, part in (facts.certified or {}).items():
         whoever = "1 hospital" if faulty == "1" else f"{faulty} hospitals"
-        yield "certified", f"{percent(part)} on T, whatever {whoever} handed in last"
+        yield "certified", f"{percent(part)} of T, for any last update of any {whoever}"
     yield from defence_rows(facts.bounds, facts.search)
     if facts.privacy is not None:
         yield "privacy", privacy_words(facts.privacy)
     if facts.trigger_success is not None:
-        yield "backdoor", f"obeyed by {percent(facts.trigger_success)} on T"
+        yield "backdoor", f"success rate {percent(facts.trigger_success)} on T"
     if facts.wire is not None:
         now, later = size(facts.wire.readable), size(facts.wire.readable_later)
         read = f"an outsider reads {now} today, {later} once X25519 is broken"

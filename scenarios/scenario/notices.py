@@ -150,7 +150,10 @@ def breaks_in_notices(
             found = f"at most {rounds}, found {notice.from_round}"
             yield (*path, "from_round"), f"expected a round of the run, {found}"
         if isinstance(notice, Join | Leave) and notice.hospital == protocol.authority:
-            yield (*path, "hospital"), f"'{notice.hospital}' decides for all, and stays a member"
+            yield (
+                (*path, "hospital"),
+                f"'{notice.hospital}' is the authority and must stay a member",
+            )
         if isinstance(notice, Replace):
             yield from _breaks_in_loss(path, notice, notices, protocol)
         if isinstance(notice, Changing):
@@ -163,7 +166,7 @@ def _breaks_in_loss(
     """Which key is lost has to be plain: the first, of a hospital that has been there all along."""
     name = notice.hospital
     if name == protocol.authority:
-        yield (*path, "hospital"), f"'{name}' decides for all, and keeps its key"
+        yield (*path, "hospital"), f"'{name}' is the authority and must keep its key"
     others = (each for each in notices if each is not notice and each.hospital == name)
     if any(isinstance(each, Changing | Rotate | Replace) for each in others):
         yield (*path, "hospital"), f"'{name}' loses its key; remove its other changes of membership"

@@ -33,16 +33,16 @@ def breaks_in_protection(
         yield path, f"'{mode}' hides updates in a sum, and needs scheme 'fedavg', found '{scheme}'"
     if not proven:
         advice = "add a section such as proof: {norm_bound: 1.0}"
-        yield path, f"'{mode}' needs proofs, or nobody could check what is opened; {advice}"
+        yield path, f"'{mode}' needs proofs to verify the aggregate; {advice}"
     if mode == "masking" and (protocol.name == "authority" or protocol.rule != "two-thirds"):
-        why = "who can fork the ledger can open single updates"
+        why = "a fork of the ledger would expose single updates"
         yield path, f"'masking' needs the rule 'two-thirds' and no authority: {why}"
     if asks and mode != "masking":
-        yield ("notices",), f"'{mode}' has the keys of founders who stay; remove one of the two"
+        yield ("notices",), f"'{mode}' requires a fixed membership; remove one of the two"
     if stops and mode != "masking":
         yield (
             ("ledger", "barrier_every"),
-            f"'{mode}' opens sums of one start; remove one of the two",
+            f"'{mode}' cannot resume from a barrier; remove one of the two",
         )
     found = founder_count if founder_count < MEMBERS_MIN else len(hospitals)
     if not MEMBERS_MIN <= found <= MEMBERS_MAX:
@@ -90,13 +90,13 @@ def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:
     """Check that the rest of the section gives what a level of trust promises."""
     trust, mode = protection.trust, protection.aggregation
     if trust != "A" and protection.transport == "none":
-        found = "who listens on the network sees them with transport 'none'; take 'hybrid'"
+        found = "an eavesdropper sees them with transport 'none'; take 'hybrid'"
         yield ("protection", "trust"), f"'{trust}' keeps models among the members, and {found}"
     if trust == "C" and mode != "masking":
         why = {
-            "clear": "whoever leads a round sees them with 'clear'",
+            "clear": "the leader sees them with 'clear'",
             "he-threshold": "'he-threshold' hides them only from members that follow the protocol",
-            "he-single-key": "one hospital can open them with 'he-single-key'",
+            "he-single-key": "one hospital can decrypt them with 'he-single-key'",
         }[mode]
         yield ("protection", "trust"), f"'C' hides updates from every member; {why}; take 'masking'"
 
@@ -105,14 +105,14 @@ def _breaks_in_keys(protection: ProtectionSection, hospitals: Sequence[str]) -> 
     """Check who has the keys that open encrypted sums."""
     mode, openers, holder = protection.aggregation, protection.openers, protection.holder
     if openers is not None and mode != "he-threshold":
-        yield ("protection", "openers"), f"belongs to 'he-threshold', found '{mode}'"
+        yield ("protection", "openers"), f"requires 'he-threshold', found '{mode}'"
     elif openers is not None and openers > len(hospitals):
         there = f"there are {len(hospitals)} hospitals"
-        yield ("protection", "openers"), f"{openers} cannot open a sum: {there}"
+        yield ("protection", "openers"), f"{openers} cannot decrypt a sum: {there}"
     elif openers is not None and 2 * openers <= len(hospitals):
-        why = f"{openers} of {len(hospitals)} could open another sum than the others do"
+        why = f"{openers} of {len(hospitals)} could decrypt a different sum than the others"
         yield ("protection", "openers"), f"{why}; take {len(hospitals) // 2 + 1} or more"
     if holder is not None and mode != "he-single-key":
-        yield ("protection", "holder"), f"belongs to 'he-single-key', found '{mode}'"
+        yield ("protection", "holder"), f"requires 'he-single-key', found '{mode}'"
     elif holder is not None and holder not in hospitals:
         yield ("protection", "holder"), f"there is no hospital {holder!r}"

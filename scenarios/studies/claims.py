@@ -145,14 +145,14 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
         if expected.thresholds is not None:
             if question != "threshold":
                 asked = f"the question is for a {question}"
-                yield (*path, "thresholds"), f"belongs to a question for a threshold; {asked}"
+                yield (*path, "thresholds"), f"requires a threshold question; {asked}"
             if told:
-                yield (*path, told[0]), "does not belong beside 'thresholds'; write it into it"
+                yield (*path, told[0]), "cannot be used next to 'thresholds'; move it inside"
             if isinstance(expected.thresholds, ThresholdClaim):
                 yield from _breaks_in_claim((*path, "thresholds"), expected.thresholds)
         elif expected.rates is not None:
             if question not in ("rate", "threshold"):
-                yield (*path, "rates"), f"belongs to rates, found a {question}"
+                yield (*path, "rates"), f"applies to rates, found a {question}"
         elif expected.means is not None:
             if question != "mean":
                 yield (*path, "means"), f"belongs to means, found a {question}"
@@ -162,7 +162,7 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
                 f"expects nothing; give 'thresholds', 'rates' or one of {', '.join(_COMPARISONS)}",
             )
         elif expected.by is not None and not {"less_than", "more_than"} & set(told):
-            yield (*path, "by"), "belongs to 'less_than' or 'more_than'"
+            yield (*path, "by"), "requires 'less_than' or 'more_than'"
 
 
 def _breaks_in_claim(path: YamlPath, claim: ThresholdClaim) -> Iterator[Break]:

@@ -51,22 +51,22 @@ _WORDS: Final[Mapping[Work | Purpose, str]] = {
     Work.MASK: "masking updates",
     Work.ENCRYPT: "encrypting updates",
     Work.PROVE: "proving norms",
-    Work.CHECK: "verifying proofs of norms",
+    Work.CHECK: "verifying norm proofs",
     Work.DECRYPT: "opening encrypted sums",
     Work.VALIDATE: "validating candidates",
     Work.SIGN: "signing",
     Work.VERIFY: "verifying signatures",
-    Purpose.UPDATE: "updates on their way to who leads",
+    Purpose.UPDATE: "updates sent to the leader",
     Purpose.PROPOSAL: "proposals without their models and proofs",
     Purpose.MODEL: "models",
     Purpose.PROOF: "proofs of norms",
     Purpose.OPENING: "what opens sums",
-    Purpose.KEYS: "keys that members make for each other",
+    Purpose.KEYS: "key exchange between members",
     Purpose.VERDICT: "verdicts",
     Purpose.VOTE: "votes of the agreement",
-    Purpose.CATCH_UP: "what others had missed",
-    Purpose.CHECKPOINT: "heads of ledgers and cosignatures",
-    Purpose.SEAL: "what sealing adds to messages",
+    Purpose.CATCH_UP: "state sync",
+    Purpose.CHECKPOINT: "checkpoints and cosignatures",
+    Purpose.SEAL: "encryption overhead",
     Purpose.RECORDS: "data of patients, shown to reviewers",
 }
 
@@ -100,7 +100,7 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         ),
         "messages": _number("", _BOTH, "messages sent"),
         "bytes": _number("bytes", _BOTH, "bytes sent"),
-        "lost": _number("", _BOTH, "messages lost by chance"),
+        "lost": _number("", _BOTH, "messages lost at random"),
         "events": _number("", _PROTOCOL, "messages and timers handled"),
         "end_us": _number("us", _PROTOCOL, "when it ended, in simulated time"),
         "culprits": _number("", _PROTOCOL, "hospitals that two statements of theirs convict"),
@@ -121,12 +121,8 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "test_score": _number(
             "ppm", _LEARNING, "score on T, which no hospital has seen, in the end"
         ),
-        "test_recall": _number(
-            "ppm", _LEARNING, "what is recognised on T of the class that fares worst"
-        ),
-        "trigger_rate": _number(
-            "ppm", _LEARNING, "patients of T whom a backdoor turns into its class"
-        ),
+        "test_recall": _number("ppm", _LEARNING, "lowest recall of any class on T"),
+        "trigger_rate": _number("ppm", _LEARNING, "success rate of the backdoor on T"),
         "test_global": _number(
             "ppm", _LEARNING, "score on T without a coalition: trained on G alone"
         ),
@@ -138,26 +134,24 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "test_gain": _number(
             "ppm", _LEARNING, "the coalition's score on T minus that of one hospital with G"
         ),
-        "epsilon": _number(
-            "", _LEARNING, "what updates say of a training row, or hospital, at most"
-        ),
+        "epsilon": _number("", _LEARNING, "the largest privacy loss of a record or hospital"),
         "mean_score": _number(
-            "ppm", _LEARNING, "score on G of the model in force, mean over rounds"
+            "ppm", _LEARNING, "score on G of the current model, mean over rounds"
         ),
         "lowest_score": _number("ppm", _LEARNING, "the lowest such score once an attack has begun"),
-        "honest_count": _number("", _LEARNING, "honest updates handed in"),
+        "honest_count": _number("", _LEARNING, "honest updates submitted"),
         "honest_rejected": _number("", _LEARNING, "those of them in a rejected candidate"),
         "false_alarm_rate": _number("", _LEARNING, "their fraction"),
         "honest_left_out": _number("", _LEARNING, "honest updates that no candidate combined"),
-        "honest_over_bound": _number("", _FULL, "those longer than the bound of norms: clipped"),
+        "honest_over_bound": _number("", _FULL, "those above the norm bound: clipped"),
         "honest_over_rate": _number("", _FULL, "their fraction: what a filter by norm would lose"),
-        "poisoned_count": _number("", _LEARNING, "poisoned updates handed in"),
+        "poisoned_count": _number("", _LEARNING, "poisoned updates submitted"),
         "poisoned_accepted": _number("", _LEARNING, "those of them in an accepted model"),
         "detection_rate": _number("", _LEARNING, "the fraction that is in none"),
-        "poisoned_over_bound": _number("", _FULL, "those longer than the bound of norms"),
+        "poisoned_over_bound": _number("", _FULL, "those above the norm bound"),
         "poisoned_over_rate": _number("", _FULL, "their fraction: what a filter would catch"),
-        "forged_updates": _number("", _FULL, "updates handed in with a proof of nothing"),
-        "forged_refused": _number("", _FULL, "those whose proof somebody found to be one"),
+        "forged_updates": _number("", _FULL, "updates submitted with a forged proof"),
+        "forged_refused": _number("", _FULL, "those whose forgery was detected"),
         "longest_honest": _number("", _LEARNING, "the largest norm of an honest update"),
         "accused": _number("", _FULL, "hospitals that were caught by their own signatures"),
         "quarantined_honest": _number(
@@ -171,7 +165,7 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
             stage_measure(work): _number("us", _FULL, f"simulated computing time: {_WORDS[work]}")
             for work in Work
         },
-        "check_peer_us": _number("us", _FULL, "verifying proofs of norms: one hospital's, mean"),
+        "check_peer_us": _number("us", _FULL, "verifying norm proofs: one hospital's, mean"),
         **{
             stage_measure(freight): _number("bytes", _FULL, f"bytes sent: {_WORDS[freight]}")
             for freight in Purpose

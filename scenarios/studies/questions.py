@@ -78,7 +78,7 @@ def _check_worst(section: QuestionSection, file: StudyFile) -> None:
         raise MisfitError(path, f"no axis '{axis}'; {known_as(axis, known)}")
     if section.kind != "mean" or MEASURES[section.of or ""].unit != "ppm":
         found = f"found a {section.kind} of '{section.of}'"
-        raise MisfitError(path, f"belongs to the mean of a score, {found}")
+        raise MisfitError(path, f"applies to the mean of a score, {found}")
 
 
 def _check_against(section: QuestionSection, file: StudyFile) -> None:
@@ -87,7 +87,7 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
     if section.against is None and section.kind != "difference":
         return
     if section.kind not in ("difference", "mean"):
-        raise MisfitError(path, f"belongs to a difference or a mean, found a {section.kind}")
+        raise MisfitError(path, f"applies to a difference or a mean, found a {section.kind}")
     if section.against is None:
         wanted = "missing; say what each cell is compared with, an axis and its value"
         raise MisfitError(path, wanted)

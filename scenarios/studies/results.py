@@ -141,7 +141,9 @@ class StudyResults(Displayable):
         except (ValueError, RecursionError):
             rows = [None]
         if len(rows) != cell["replications"] or not all(isinstance(row, dict) for row in rows):
-            raise ReportError(f"{path} is damaged; remove it, and tclearn study --resume mends it")
+            raise ReportError(
+                f"{path} is damaged; remove it, and tclearn study --resume repairs it"
+            )
         for row in rows:
             yield {"cell": cell["id"], **cell["axes"], **row}
 
@@ -182,7 +184,7 @@ def load_study(directory: str | Path) -> StudyResults:
     if results is None:
         command = summary.get("repeat", "tclearn study NAME")
         raise ReportError(
-            f"{path} is not finished ({summary.get('status')}); go on with: "
+            f"{path} is not finished ({summary.get('status')}); resume it with: "
             f"{command} --out {path} --resume"
         )
     for key, kind in _NEEDED.items():

@@ -137,7 +137,7 @@ def study_command(source: str, overrides: Sequence[str], seed: object, **options
 @contextmanager
 def _status_recorded(directory: StudyDirectory, record: StudyRecord) -> Iterator[str]:
     """Keep the status in ``study.json`` current; yield the advice on how to resume."""
-    advice = f"to go on: {record.repeat} --out {shell_word(str(directory.path))} --resume"
+    advice = f"to resume: {record.repeat} --out {shell_word(str(directory.path))} --resume"
     record.write(directory, "running")
     try:
         yield advice
@@ -173,11 +173,11 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
             return directory
         refusal = refusal or (
             f"{directory.path} holds results of {_difference(directory.path, stored, planned)}; "
-            f"they stay; to begin anew: {_restart(out, record.repeat)}"
+            f"they stay; to start again: {_restart(out, record.repeat)}"
         )
     raise StudyError(
         refusal
-        or f"{out or STUDIES_FOLDER / record.study} holds no study to go on with; "
+        or f"{out or STUDIES_FOLDER / record.study} holds no study to resume; "
         "leave out --resume to begin one"
     )
 
@@ -191,7 +191,7 @@ def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
         tree = resolved(parse((path / STUDY_FILE).read_text("utf-8"), STUDY_FILE, path))
         for name, before, now in differences(tree, resolved(planned.file)):
             return f"another study: {name} is {_shown(before)} there, and {_shown(now)} here"
-    return "another study: a file of its differs"
+    return "another study: one of its input files differs"
 
 
 def _shown(value: object) -> str:

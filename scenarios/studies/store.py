@@ -96,7 +96,7 @@ class StudyDirectory(ResultDirectory):
     def occupied(self, entry: str) -> Exception:
         """Return the error for a directory that is not empty."""
         if (self.path / SUMMARY_FILE).exists():
-            return StudyError(f"{self.path} holds a study; go on with it by --resume, or {REMEDY}")
+            return StudyError(f"{self.path} holds a study; continue it with --resume, or {REMEDY}")
         return StudyError(f"{self.path} holds other files ({entry}); {REMEDY}")
 
     def keep_code(self, files: Mapping[str, bytes]) -> None:
@@ -228,7 +228,7 @@ def read_json(path: Path) -> dict[str, Any] | None:
     except (ValueError, RecursionError):
         found = None
     if not isinstance(found, dict):
-        raise StoreError(f"{path} is damaged: it is no JSON object")
+        raise StoreError(f"{path} is damaged: it is not a JSON object")
     return found
 
 

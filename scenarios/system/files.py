@@ -130,7 +130,7 @@ def check_page(path: Path, option: str = "--out") -> None:
     if not path.parent.is_dir():
         raise StoreError(f"cannot write {path}: there is no directory {path.parent}; make it")
     if path.exists() and not _is_page(path):
-        raise StoreError(f"{path} is there already and no page of tclearn; give another {option}")
+        raise StoreError(f"{path} exists and is not a tclearn report; give another {option}")
 
 
 def cannot_write(path: Path, error: OSError, option: str = "--out") -> StoreError:

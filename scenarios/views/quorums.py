@@ -25,8 +25,8 @@ YAML_WIDTH: Final = 79
 """Characters of a line of quorum sets."""
 
 _NONE_FOUND: Final = (
-    "None of the forms that were tried meets the wish (one threshold over all hospitals, or one"
-    " over organisations and one inside each). That no other can is not proved."
+    "No form tried meets the requirements (one threshold over all hospitals, or one"
+    " over organisations and one inside each). Other forms are not ruled out."
 )
 
 _SOURCE: Final = {

@@ -138,7 +138,7 @@ def _bounded(moments: list[Moment], parted: int | None, *, single: bool) -> Iter
     hidden = len(moments) - HEAD_COUNT - TAIL_COUNT
     yield from _lines(moments if hidden <= 0 else moments[:HEAD_COUNT], parted, single=single)
     if hidden > 0:
-        yield f"  … {hidden} moments left out: see --json"
+        yield f"  … {hidden} events omitted: see --json"
         yield from _lines(moments[-TAIL_COUNT:], parted, single=single)
 
 
@@ -171,7 +171,7 @@ def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bo
         parts += [f"heard {counts.get('hears', 0)}, said {counts.get('says', 0)} statements"]
     else:
         accepted = sum(m.kind == "judges" and m.words.get("accept") is True for m in moments)
-        parts = [f"{accepted} of {counts.get('judges', 0)} judge it good"]
+        parts = [f"{accepted} of {counts.get('judges', 0)} accept it"]
         parts += [f"{counts.get('appends', 0)} of {len(timeline.instances)} append"]
         parts += [
             f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts

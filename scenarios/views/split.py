@@ -35,11 +35,15 @@ def split_output(scenario: Scenario, dataset: Dataset) -> Output:
 def _remarks(scenario: Scenario, dataset: Dataset) -> str:
     """What holds of the division, and what a reader should know of it."""
     fitted = {"global": "G alone", "federated": "sums over the hospitals' training sets"}
-    gaps = "Gaps are filled and features" if np.isnan(dataset.measurements).any() else "Features"
+    gaps = (
+        "Missing values are imputed and features"
+        if np.isnan(dataset.measurements).any()
+        else "Features"
+    )
     said = (
-        "No row and no patient stands in two sets. "
+        "No row and no patient is in two sets. "
         f"{gaps} are scaled by {fitted[scenario.data.prepare.fit]}."
     )
     if not scenario.data.test_fraction_ppm and dataset.reserved is None:
-        said += " There is no T: give data.test_fraction to have results on patients nobody saw."
+        said += " There is no test set T; set data.test_fraction to hold one out."
     return said

@@ -29,7 +29,7 @@ def test_the_hospitals_of_heart_disease_take_four_lines_of_yaml(tmp_path: Path) 
     status, out, _ = called("data", "split", path)
     assert status == 0
     assert "cleveland, trains on" in out
-    assert "No row and no patient stands in two sets." in out
+    assert "No row and no patient is in two sets." in out
 
 
 @needs(CASE)

@@ -243,7 +243,7 @@ def test_what_is_too_long_is_left_out_and_said(
     show(replay_command(small, 2, "hospital-1"))
     lines = capfd.readouterr().out.splitlines()
     start = lines.index("slot 2 in full") + 1
-    assert "moments left out: see --json" in lines[start + 3]
+    assert "events omitted: see --json" in lines[start + 3]
     assert "appends" in lines[start + 8]
 
 

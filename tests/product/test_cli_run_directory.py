@@ -115,7 +115,7 @@ def test_a_reader_that_went_away_is_told_from_a_disk_that_is_full(
     [
         (FileNotFoundError(2, "No such file or directory", "a.csv"), "a.csv: No such file"),
         (OSError(28, "No space left on device"), "No space left on device"),
-        (MemoryError(), "out of memory; take fewer hospitals, a smaller model"),
+        (MemoryError(), "out of memory; use fewer hospitals, a smaller model"),
     ],
 )
 def test_an_error_of_the_system_is_a_sentence(

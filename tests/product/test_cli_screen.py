@@ -67,7 +67,7 @@ def test_a_scenario_ends_with_a_screening(tmp_path: Path) -> None:
     done = tclearn("run", "screening", *small, "--out", "run", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     assert (
-        "screened    2 patients under encryption, 100.0% told the same as in clear" in done.stdout
+        "screened    2 patients under encryption, 100.0% classified as in plaintext" in done.stdout
     )
     assert summary(tmp_path / "run")["screening"]["sees"]["cloud"] == []
     (section,) = screening_section(load_run(tmp_path / "run"))

@@ -146,7 +146,7 @@ def test_a_study_that_is_asked_to_stop_says_how_to_go_on(
     assert (status, out) == (128 + number, "")
     assert err.splitlines()[-2:] == [
         "tclearn: stopping; what is computed is kept",
-        "tclearn: to go on: tclearn study x.yaml --workers 2 --out studies/rates --resume",
+        "tclearn: to resume: tclearn study x.yaml --workers 2 --out studies/rates --resume",
     ]
     assert summary(tmp_path / "studies" / "rates")["status"] == "interrupted"
     done = tclearn(
@@ -178,7 +178,7 @@ def test_a_directory_of_another_study_or_version_is_refused(
     with pytest.raises(StudyError) as raised:
         study("replications=1")
     assert str(raised.value) == (
-        "s holds a study; go on with it by --resume, or give another directory with --out"
+        "s holds a study; continue it with --resume, or give another directory with --out"
     )
     for override, difference in (
         ("seed=7", "seed is 42 there, and 7 here"),
@@ -239,7 +239,7 @@ def test_to_go_on_with_nothing_is_a_sentence_and_begins_nothing(
     with pytest.raises(StudyError) as raised:
         study("replications=1", out=out, resume=True)
     assert str(raised.value) == (
-        f"{named} holds no study to go on with; leave out --resume to begin one"
+        f"{named} holds no study to resume; leave out --resume to begin one"
     )
     assert [each.name for each in Path().rglob("*")] == ["x.yaml"]
 
@@ -258,7 +258,7 @@ def test_a_damaged_cell_is_a_sentence_and_nothing_is_lost(
     (note,) = raised.value.__notes__
     assert str(raised.value).startswith(f"{cell} is damaged; remove it, and --resume")
     assert note.endswith(
-        "to go on: tclearn study x.yaml --workers 1 --set replications=3 --out s --resume"
+        "to resume: tclearn study x.yaml --workers 1 --set replications=3 --out s --resume"
     )
     assert summary(Path("s"))["status"] == "failed"
     cell.unlink()

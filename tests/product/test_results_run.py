@@ -178,7 +178,7 @@ def empty(path: Path) -> None:
         (remove, "cannot read .*rounds.csv: No such file"),
         (cut, "rounds.csv is damaged: it has no column proposer"),
         (garble, "rounds.csv is damaged"),
-        (spoil, "rounds.csv is damaged: column height holds what is no whole"),
+        (spoil, "rounds.csv is damaged: column height holds a value that is not of type whole"),
         (empty, "rounds.csv is damaged"),
     ],
 )
@@ -199,9 +199,9 @@ def test_a_missing_or_damaged_table_is_one_sentence(
         ("run.json", None, "is no run: it has no run.json; give the directory of a run"),
         ("run.json", "{", "run.json is damaged: it is not JSON"),
         ("run.json", "[]", "run.json is not the summary of a run"),
-        ("scenario.yaml", None, "is not a whole run: it has no scenario.yaml"),
+        ("scenario.yaml", None, "is not a complete run: it has no scenario.yaml"),
         ("scenario.yaml", "scenario: x\nround: 3\n", "the scenario of the run .* cannot be read"),
-        ("trace.jsonl", "{}\n", "trace.jsonl:1 is damaged: it is no event of a run"),
+        ("trace.jsonl", "{}\n", "trace.jsonl:1 is damaged: it is not a trace event"),
         ("trace.jsonl", None, "cannot read .*trace.jsonl"),
     ],
 )

@@ -278,7 +278,7 @@ def broken(*said: dict[str, Any]) -> str:
         ),
         (
             {"kind": "frame", "hospital": "hospital-1", "victim": "hospital-1"},
-            "expected another hospital than the one that lies",
+            "expected a hospital other than the attacker",
         ),
         (
             {"kind": "frame", "hospital": "hospital-1", "victim": "hospital-2"},

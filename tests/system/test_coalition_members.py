@@ -239,7 +239,7 @@ def test_a_notice_that_makes_no_sense_is_one_sentence(text: str, sentence: str) 
                 "proof: {norm_bound: 1.0}\nprotection: {aggregation: he-threshold}\n"
                 "training: {scheme: fedavg}"
             ),
-            "notices: 'he-threshold' has the keys of founders who stay",
+            "notices: 'he-threshold' requires a fixed membership",
         ),
     ],
 )

@@ -243,21 +243,21 @@ def test_years_are_what_somebody_assumes() -> None:
 @pytest.mark.parametrize(
     ("protection", "reason"),
     [
-        ({"trust": "B"}, "who listens on the network sees them"),
-        ({"trust": "C", "transport": "hybrid"}, "whoever leads a round sees them"),
+        ({"trust": "B"}, "an eavesdropper sees them"),
+        ({"trust": "C", "transport": "hybrid"}, "the leader sees them"),
         (
             {"trust": "C", "transport": "hybrid", "aggregation": "he-threshold"},
             "only from members that follow the protocol",
         ),
         (
             {"trust": "C", "transport": "hybrid", "aggregation": "he-single-key"},
-            "one hospital can open them",
+            "one hospital can decrypt them",
         ),
         ({"aggregation": "he-threshold", "openers": 5}, "5 cannot decrypt a sum"),
         ({"aggregation": "he-threshold", "openers": 2}, "2 of 4 could decrypt a different sum"),
-        ({"aggregation": "masking", "openers": 3}, "belongs to 'he-threshold'"),
+        ({"aggregation": "masking", "openers": 3}, "requires 'he-threshold'"),
         ({"aggregation": "he-single-key", "holder": "nobody"}, "there is no hospital 'nobody'"),
-        ({"holder": "hospital-1"}, "belongs to 'he-single-key'"),
+        ({"holder": "hospital-1"}, "requires 'he-single-key'"),
     ],
 )
 def test_what_cannot_protect_is_refused_with_the_reason(
@@ -271,11 +271,11 @@ def test_what_cannot_protect_is_refused_with_the_reason(
     ("more", "reason"),
     [
         ({"training": {"scheme": "sequential"}}, "needs scheme 'fedavg'"),
-        ({"proof": None}, "needs proofs, or nobody could check what is opened"),
+        ({"proof": None}, "needs proofs to verify the aggregate"),
         ({"hospitals": 3}, "needs 4 to 64 hospitals, found 3"),
         ({"hospitals": 65}, "needs 4 to 64 hospitals, found 65"),
-        ({"protocol": {"rule": "majority"}}, "who can fork the ledger can open single updates"),
-        ({"protocol": {"name": "authority"}}, "who can fork the ledger can open single updates"),
+        ({"protocol": {"rule": "majority"}}, "a fork of the ledger would expose single updates"),
+        ({"protocol": {"name": "authority"}}, "a fork of the ledger would expose single updates"),
         ({"combination": {"rules": ["median"]}}, "looks at single updates"),
     ],
     ids=["in turn", "unproven", "three", "65", "by majority", "by one", "compared"],

@@ -75,7 +75,9 @@ def test_no_other_file_is_read_in_the_place_of_the_data(made: Path, tmp_path: Pa
     secret = tmp_path / "sent" / "ward.csv"
     secret.write_text("diagnosis\nsecret\n")
     assert with_data(unpacked(run), run, None) is None
-    with pytest.raises(ScenarioError, match="is not what the run learned from: expected") as raised:
+    with pytest.raises(
+        ScenarioError, match="is not the training data of the run: expected"
+    ) as raised:
         with_data(unpacked(run), run, secret)
     assert "diagnosis" not in str(raised.value)
 

@@ -481,7 +481,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         wall(["hospital-1"], ["hospital-1"]),
-        "faults.0.receivers: expected another instance than the only sender",
+        "faults.0.receivers: expected an instance other than the only sender",
     ),
     (
         wall(["hospital-1"], ["hospital-2"], from_round=11),
@@ -549,7 +549,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"faults": [split(["hospital-1"], ["hospital-2", "hospital-1"])]},
-        "faults.0.groups.1.1: 'hospital-1' stands in this partition twice",
+        "faults.0.groups.1.1: 'hospital-1' is listed twice in this partition",
     ),
     (
         {"hospitals": 3, "faults": [split(["hospital-1"], ["hospital-2/twin"])]},

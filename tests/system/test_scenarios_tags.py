@@ -77,7 +77,7 @@ def test_a_partition_of_rounds_stops_their_messages_both_ways() -> None:
         (
             ", from_round: 2, until_round: 2",
             "",
-            "x.yaml:11: faults.2.heal: missing; say when the network is whole again, or never",
+            "x.yaml:11: faults.2.heal: missing; say when the partition heals, or never",
         ),
         (
             "france: [lille, lyon, paris]",

@@ -148,7 +148,7 @@ def test_paired_rates_have_newcombes_interval() -> None:
         ),
         ({"question": "{kind: threshold, of: agreement}"}, "a threshold is a number of faulty"),
         ({"question": "{kind: difference, of: agreement}"}, "missing; say what each cell is"),
-        ({"question": "{kind: rate, of: agreement, against: {x: 1}}"}, "belongs to a difference"),
+        ({"question": "{kind: rate, of: agreement, against: {x: 1}}"}, "applies to a difference"),
         (
             {"question": "{kind: difference, of: agreement, against: {rate: none}}"},
             "no value of the axis: none; it has low, high",

@@ -175,7 +175,7 @@ def test_two_processes_never_write_one_study(tmp_path: Path) -> None:
     ("given", "sentence"),
     [
         (("local", 0, None), "--workers: expected 1 to 1024, found 0"),
-        (("local", None, "tcp://x:1"), "--scheduler: belongs to --engine dask"),
+        (("local", None, "tcp://x:1"), "--scheduler: requires --engine dask"),
         (("dask", 2, "tcp://x:1"), "--workers: a scheduler has workers of its own"),
         (("dask", None, "tcp://127.0.0.1:1"), "the scheduler tcp://127.0.0.1:1 does not answer"),
         (("dask", None, "nonsense"), "the scheduler nonsense does not answer"),

@@ -210,7 +210,7 @@ def test_a_study_is_data_frames(tmp_path: Path) -> None:
     with pytest.raises(ReportError, match="is no study: it has no "):
         load_study(tmp_path)
     (tmp_path / "study.json").write_text('{"status": "interrupted", "repeat": "tclearn study x"}')
-    with pytest.raises(ReportError, match=r"is not finished \(interrupted\); go on with: tcl"):
+    with pytest.raises(ReportError, match=r"is not finished \(interrupted\); resume it with: tcl"):
         load_study(tmp_path)
     (tmp_path / RESULTS_FILE).write_bytes(as_json(results))
     study = load_study(tmp_path)

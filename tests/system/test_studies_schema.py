@@ -164,7 +164,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         HEAD
         + "question: {kind: mean, of: messages, worst_over: hospitals}\nsweep: {hospitals: [4]}\n",
         (),
-        "x.yaml:3: question.worst_over: belongs to the mean of a score, found a mean of 'messages'",
+        "x.yaml:3: question.worst_over: applies to the mean of a score, found a mean of 'messages'",
     ),
     (
         HEAD + "question: {of: latency_us}\n",
@@ -273,7 +273,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         ASKED + "expect:\n  - thresholds: theory\n",
         (),
-        "x.yaml:5: expect.0.thresholds: belongs to a question for a threshold; the question is",
+        "x.yaml:5: expect.0.thresholds: requires a threshold question; the question is",
     ),
     (ASKED + "expect:\n  - {where: {}}\n", (), "x.yaml:5: expect.0: expects nothing; give"),
     (

@@ -225,7 +225,7 @@ class Frame(BaseFault):
     def check(self, run: FaultContext) -> Iterator[Break]:
         yield from unknown_hospital(("victim",), self.victim, run.hospitals)
         if self.victim == self.hospital:
-            yield ("victim",), "expected another hospital than the one that lies"
+            yield ("victim",), "expected a hospital other than the attacker"
 
 
 class Miscount(BaseFault):

@@ -70,9 +70,9 @@ class Partition(BaseFault):
         timed = self.heal_us is not None or self.start_us > 0
         if self.from_round is None:
             if self.until_round is not None:
-                yield ("from_round",), "missing; say in which round the network falls apart"
+                yield ("from_round",), "missing; say in which round the partition starts"
             elif "heal_us" not in self.model_fields_set:
-                yield ("heal",), "missing; say when the network is whole again, or never"
+                yield ("heal",), "missing; say when the partition heals, or never"
         elif timed:
             key = "start" if self.heal_us is None else "heal"
             yield (key,), "a partition lasts for a time or for rounds, not both; remove one"
@@ -84,7 +84,7 @@ class Partition(BaseFault):
                 here = ("groups", number, index)
                 yield from unknown_hospital(here, instance, run.instances)
                 if instance in seen:
-                    yield here, f"'{instance}' stands in this partition twice"
+                    yield here, f"'{instance}' is listed twice in this partition"
                 seen.add(instance)
 
 
@@ -117,7 +117,7 @@ class Firewall(BaseFault):
         yield from distinct_names("senders", self.senders, run.instances)
         yield from distinct_names("receivers", self.receivers, run.instances)
         if len({*self.senders, *self.receivers}) == 1:
-            yield ("receivers",), "expected another instance than the only sender"
+            yield ("receivers",), "expected an instance other than the only sender"
 
 
 class Delay(BaseFault):

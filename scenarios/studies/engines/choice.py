@@ -18,7 +18,7 @@ def choose(
     if workers is not None and not 1 <= workers <= WORKERS_MAX:
         raise StudyError(f"--workers: expected 1 to {WORKERS_MAX}, found {workers}")
     if scheduler is not None and name != "dask":
-        raise StudyError(f"--scheduler: belongs to --engine dask, found --engine {name}")
+        raise StudyError(f"--scheduler: requires --engine dask, found --engine {name}")
     if scheduler is not None and workers is not None:
         raise StudyError("--workers: a scheduler has workers of its own; leave it out")
     count = workers or usable_cpus()

@@ -71,8 +71,8 @@ class LocalEngine:
         self._restarts += 1
         if self._restarts > RESTARTS_MAX:
             raise WorkersLost(
-                f"worker processes were lost {self._restarts} times, perhaps for want of memory; "
-                "take fewer with --workers"
+                f"worker processes were lost {self._restarts} times, perhaps for lack of memory; "
+                "use fewer with --workers"
             )
         self._pool.close()
         self._pool = WorkerPool(self._workers)
