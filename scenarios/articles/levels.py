@@ -4,13 +4,14 @@ from dataclasses import dataclass
 from functools import partial
 
 from ..coalition.founding import found
-from ..observers.matrix import Seen, matrix_of, tap_of
+from ..observers.matrix import ObserverRow, matrix_of, tap_of
 from ..observers.members import most_updates_read
 from ..replay.rerun import replayed
-from ..runs.inputs import Inputs
-from ..studies.cell import replication_seed, scenario_of
+from ..runs.inputs import RunInputs
+from ..studies.cell import scenario_of
 from ..studies.family import Cell
-from ..studies.plan import Plan
+from ..studies.plan import StudyPlan
+from ..studies.task import replication_seed
 from .appendix import Measurements
 
 
@@ -20,11 +21,11 @@ class ObservedCell:
 
     label: str
     """The values of its axes."""
-    listener: Seen
+    listener: ObserverRow
     """What an outsider on the network reads."""
     member_updates: int
     """The most updates of other hospitals that one member reads."""
-    auditor: Seen
+    auditor: ObserverRow
     """What the files show without a key."""
     test_score: int | None
     """On T, in millionths."""
@@ -34,7 +35,7 @@ class ObservedCell:
     """Bytes sent per round."""
 
 
-def observe_cells(plan: Plan, saved: Measurements) -> list[ObservedCell]:
+def observe_cells(plan: StudyPlan, saved: Measurements) -> list[ObservedCell]:
     """Repeat the first replication of every cell with a wiretap."""
     cells = [cell for family in plan.families for cell in family.cells()]
     saved.total = len(cells)
@@ -43,7 +44,7 @@ def observe_cells(plan: Plan, saved: Measurements) -> list[ObservedCell]:
 
 def _observe(cell: Cell) -> ObservedCell:
     scenario = scenario_of(cell.task, replication_seed(cell.task.seed, 0))
-    inputs = Inputs(scenario, found(scenario))
+    inputs = RunInputs(scenario, found(scenario))
     tap = tap_of(inputs)
     with replayed(inputs, lambda *_: None, follower=tap) as (directory, outcome):
         listener, *_, auditor = matrix_of(tap, inputs, directory).rows

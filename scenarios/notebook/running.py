@@ -36,15 +36,7 @@ def run_given(
     data: "DataFrame | None" = None,
     roles: Mapping[str, str | None] = MappingProxyType({}),
 ) -> RunResult:
-    """Run a scenario, however it is given, in a folder that is free.
-
-    Args:
-        source: A name, a path, text or keys and values.
-        out: The folder; if it is taken, the next number behind its name.
-        settings: What is changed.
-        seed: Replaces that of the scenario.
-        data: Learned from in the place of the scenario's data.
-        roles: The columns `label`, `site` and `patient` of it.
+    """Run a scenario in a free folder. `tclearn.run` describes the arguments.
 
     Raises:
         KeyboardInterrupt: Somebody interrupted it; what was recorded is kept.
@@ -96,7 +88,7 @@ def study_given(
         repeat = study_command(str(place / STUDY_FILE), (), None, workers=workers)
     planned = plan(file)
     try:
-        with stop_on_signal("stopping; what is computed is kept") as stop:
+        with stop_on_signal("stopping; finished work is saved") as stop:
             return run_study(
                 planned,
                 place,
@@ -125,7 +117,7 @@ def _opened(source: Source, kind: Kind, place_of: Callable[[str], Path]) -> tupl
 
 
 def _stopping() -> AbstractContextManager[Stop]:
-    return stop_on_signal("stopping; the event under way ends first")
+    return stop_on_signal("stopping after the current event")
 
 
 def _free(place: Path, suffixes: Sequence[str]) -> Path:

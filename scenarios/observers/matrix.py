@@ -14,7 +14,7 @@ from ..adversaries import expanded, lying_hospitals
 from ..replay.audit import inputs_of, main_group
 from ..replay.report import Progress, ReplayReport, ReplayReportBuilder
 from ..replay.rerun import compare_replicas, replayed
-from ..runs.inputs import Inputs
+from ..runs.inputs import RunInputs
 from ..runs.summary import stated_by
 from ..runs.wiretap import Content, Wiretap, readable
 from ..runtime.directory import RunDirectory
@@ -105,7 +105,7 @@ def observe(
     return matrix, tally.report()
 
 
-def tap_of(inputs: Inputs) -> Wiretap:
+def tap_of(inputs: RunInputs) -> Wiretap:
     """What follows a run."""
     scenario, coalition = inputs.scenario, inputs.coalition
     return Wiretap(scenario.seed, coalition.chain_id, coalition.keys, _suite(scenario))
@@ -119,7 +119,7 @@ def _suite(scenario: Scenario) -> Suite | None:
 
 def matrix_of(
     tap: Wiretap,
-    inputs: Inputs,
+    inputs: RunInputs,
     directory: RunDirectory,
     years: Years = DEFAULT,
     *,
@@ -164,7 +164,7 @@ _NOBODY: Final[frozenset[NodeId]] = frozenset()
 
 def _observers(
     tap: Wiretap,
-    inputs: Inputs,
+    inputs: RunInputs,
     epochs: Sequence[Sequence[EpochCandidate]],
     nodes: tuple[NodeId, ...],
     staying: frozenset[NodeId],

@@ -12,7 +12,7 @@ from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.storage.blobs import BlobStore
 
 from ..coalition.wire.messages import Draft
-from ..runs.walk import Step, walk
+from ..runs.walk import ChainStep, walk
 from ..runs.wiretap import Content, on_the_wire
 from ..runtime.directory import RunDirectory
 
@@ -26,7 +26,7 @@ def recorded(directory: RunDirectory, instance: str) -> Iterator[Content]:
     if files.locked:
         return
     for step in walk(directory.ledger(instance)):
-        if isinstance(step, Step):
+        if isinstance(step, ChainStep):
             draft = draft_of(files.get, step.block)
             content = None if draft is None else on_the_wire(draft)
             if isinstance(content, dict):
@@ -36,7 +36,7 @@ def recorded(directory: RunDirectory, instance: str) -> Iterator[Content]:
 def epochs_of(replica: Path) -> Iterator[EpochCandidate]:
     """Yield what a replica says of the keys that members have for each other."""
     for step in walk(replica):
-        if isinstance(step, Step) and step.block.core.type is RecordType.EPOCH:
+        if isinstance(step, ChainStep) and step.block.core.type is RecordType.EPOCH:
             body = step.block.core.body
             if isinstance(body, EpochCandidate):
                 yield body
@@ -46,7 +46,7 @@ def members_of(replica: Path) -> frozenset[NodeId]:
     """Who are members at the end of a replica."""
     found = frozenset[NodeId]()
     for step in walk(replica):
-        if isinstance(step, Step):
+        if isinstance(step, ChainStep):
             found = frozenset(step.after.members.nodes)
     return found
 

@@ -8,7 +8,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.inversion import class_likeness, likeness, mean_interval, revealed
 
 from ..errors import ScenarioError
-from ..runs.inputs import Inputs
+from ..runs.inputs import RunInputs
 from .knowledge import Knowledge
 
 
@@ -28,7 +28,7 @@ class Reconstruction:
     """The same attack scored on T, whose patients are in no update; None without T."""
 
 
-def check_invertible(inputs: Inputs) -> None:
+def check_invertible(inputs: RunInputs) -> None:
     """Check that the attack applies to a run.
 
     Raises:
@@ -40,7 +40,7 @@ def check_invertible(inputs: Inputs) -> None:
         raise ScenarioError(f"--patients: expected a classifier 'mlp' or 'logistic', found {kind}")
 
 
-def reconstruct(known: Knowledge, inputs: Inputs) -> Reconstruction | None:
+def reconstruct(known: Knowledge, inputs: RunInputs) -> Reconstruction | None:
     """Invert everything that an observer has of other hospitals; None if it has nothing."""
     spec, cohort = inputs.coalition.plan.model, inputs.coalition.cohort
     shares = dict(zip(inputs.scenario.hospitals, cohort.shares, strict=True))

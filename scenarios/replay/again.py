@@ -13,7 +13,7 @@ from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.subject import replica_directories
 
 from ..runs.summary import stated_by
-from ..runs.walk import Step, walk
+from ..runs.walk import ChainStep, walk
 from ..runtime.directory import TRACE_FILE, replica_name
 from ..runtime.findings import WHOLE, Ending
 from .audit import inputs_of, main_group
@@ -21,7 +21,7 @@ from .report import Progress, ReplayReportBuilder
 from .traces import TraceComparison, compare_traces
 
 if TYPE_CHECKING:
-    from ..runs.inputs import Inputs
+    from ..runs.inputs import RunInputs
     from .timeline import Timeline
 
 _End = tuple[int | None, str | None]
@@ -122,7 +122,7 @@ def _replay(
     run: Path,
     directories: Sequence[Path],
     replicas: Sequence[Path],
-    inputs: "Inputs",
+    inputs: "RunInputs",
     tally: ReplayReportBuilder,
     progress: Progress,
     timeline: "Timeline | None",
@@ -186,6 +186,6 @@ def _end(directory: Path) -> _End:
     """Height and core hash of the last sound block of a replica."""
     end: _End = _NOTHING
     for step in walk(directory):
-        if isinstance(step, Step):
+        if isinstance(step, ChainStep):
             end = step.after.height, step.core_hash.hex()
     return end

@@ -14,12 +14,12 @@ from tclearn.ledger.audit.subject import replica_directories
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.storage.segments import segment_path
 
-from ..runs.walk import Broken, Step, walk
+from ..runs.walk import Broken, ChainStep, walk
 from ..runtime.directory import SCENARIO_FILE
 from .report import Progress, ReplayLevel, ReplayReport, ReplayReportBuilder
 
 if TYPE_CHECKING:
-    from ..runs.inputs import Inputs
+    from ..runs.inputs import RunInputs
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +86,7 @@ def by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
             case Broken(violation=violation):
                 reason = f"its genesis is not sound ({violation.code})"
                 tally.leave(f"{directory.name}: not replayed: {reason}")
-            case Step(after=state):
+            case ChainStep(after=state):
                 group = groups.setdefault(
                     state.chain_id, ChainReplicas(state.chain_id, state.genesis)
                 )
@@ -106,7 +106,7 @@ def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:
 
 def inputs_of(
     run: Path, group: ChainReplicas, tally: ReplayReportBuilder, data: Path | None, *, alone: bool
-) -> "Inputs | None":
+) -> "RunInputs | None":
     """The inputs that a genesis names; None, and why in the tally, where there are no such."""
     from ..runs.inputs import SCENARIO_DIFFERS, IncomparableError, rebuild
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from tclearn.ledger.audit.subject import AuditTarget
 
-from ..runs.walk import Broken, Step, walk
+from ..runs.walk import Broken, ChainStep, walk
 from .divergence import Divergence, first_divergence
 
 
@@ -73,7 +73,7 @@ def parting(first: Path, second: Path) -> ReplicaDivergence:
     )
 
 
-def _parted(name: str, common: int, one: Step, other: Step) -> ReplicaDivergence:
+def _parted(name: str, common: int, one: ChainStep, other: ChainStep) -> ReplicaDivergence:
     found = first_divergence(one.block.core, other.block.core)
     field = "" if found is None else f": {found}"
     if common < 0:

@@ -16,9 +16,9 @@ from tclearn.ledger.errors import StoreError, Violation
 from ..adversaries import expanded
 from ..coalition.outcome import Outcome, RoundRow
 from ..coalition.run import Follower, Stopped, simulate
-from ..runs.inputs import Inputs
+from ..runs.inputs import RunInputs
 from ..runs.summary import stated_by
-from ..runs.walk import Broken, Step, walk
+from ..runs.walk import Broken, ChainStep, walk
 from ..runtime.directory import RunDirectory, replica_name
 from ..runtime.findings import WHOLE
 from .divergence import Divergence, first_divergence, trained_otherwise
@@ -28,18 +28,11 @@ from .report import Progress, ReplayReportBuilder
 def rerun(
     run: Path,
     replicas: Sequence[Path],
-    inputs: Inputs,
+    inputs: RunInputs,
     tally: ReplayReportBuilder,
     progress: Progress,
 ) -> None:
     """Run a scenario again in a temporary directory and compare what comes out.
-
-    Args:
-        run: The run.
-        replicas: The ledger directories of replicas with the genesis of ``inputs``.
-        inputs: What the run started from.
-        tally: Added to.
-        progress: Told the height that the replay has reached, and the last.
 
     Raises:
         StoreError: When a ledger cannot be read, or the replay cannot be written.
@@ -50,7 +43,7 @@ def rerun(
 
 @contextmanager
 def replayed(
-    inputs: Inputs,
+    inputs: RunInputs,
     progress: Progress,
     stopped: Stopped = lambda: None,
     follower: Follower | None = None,
@@ -85,21 +78,12 @@ def compare_replicas(
     run: Path,
     replicas: Sequence[Path],
     again: RunDirectory,
-    inputs: Inputs,
+    inputs: RunInputs,
     tally: ReplayReportBuilder,
     *,
     whole: bool = True,
 ) -> None:
-    """Compare recorded replicas with replayed ones, block by block.
-
-    Args:
-        run: The run.
-        replicas: The ledger directories of its replicas.
-        again: The replay.
-        inputs: What both started from.
-        tally: Added to.
-        whole: Whether the replay went to its end; else only what both have is compared.
-    """
+    """Compare recorded and replayed replicas by block; unless `whole`, only their common part."""
     names = {replica_name(each): each for each in expanded(inputs.scenario).instances}
     finished = stated_by(run).status in WHOLE
     comparison = _Comparison(run, tally, finished=finished, whole=whole)
@@ -127,7 +111,7 @@ class _Comparison:
     def compare(self, recorded: Path, replayed: Path) -> None:
         """Go along two replicas to the first block in which they differ."""
         name = recorded.name
-        sound = (step for step in walk(replayed) if isinstance(step, Step))
+        sound = (step for step in walk(replayed) if isinstance(step, ChainStep))
         for height, (ours, theirs) in enumerate(zip_longest(sound, walk(recorded))):
             if isinstance(theirs, Broken):
                 reason = f"the block is not sound ({theirs.violation.code})"
@@ -154,7 +138,7 @@ class _Comparison:
         else:
             self._tally.leave(f"{name}: an instance of the scenario without a replica")
 
-    def find(self, name: str, expected: str, found: str, step: Step | None = None) -> None:
+    def find(self, name: str, expected: str, found: str, step: ChainStep | None = None) -> None:
         """Report where a replica and its replay part."""
         folder = f"{LEDGER_FOLDER}/{name}"
         self._tally.find(
@@ -166,7 +150,7 @@ class _Comparison:
             offset=None if step is None else step.offset,
         )
 
-    def _differ(self, name: str, ours: Step, theirs: Step) -> None:
+    def _differ(self, name: str, ours: ChainStep, theirs: ChainStep) -> None:
         authors = trained_otherwise(ours.block.core.body, theirs.block.core.body)
         if authors:
             expected = f"the update that training on the data of {', '.join(authors)} yields"

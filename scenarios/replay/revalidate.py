@@ -40,8 +40,8 @@ from ..coalition.hospital.judgement import (
     PENDING_REASON,
     SUM_REASON,
 )
-from ..runs.inputs import Inputs
-from ..runs.walk import Broken, Step, walk
+from ..runs.inputs import RunInputs
+from ..runs.walk import Broken, ChainStep, walk
 from .report import Progress, ReplayReportBuilder
 from .signers import Signers
 from .validation_cache import Bars, ValidationCache
@@ -70,7 +70,7 @@ _ABSENT = Assessment(accept=False, reason=REASON_DEADLINE)
 def revalidate(
     run: Path,
     replicas: Sequence[Path],
-    inputs: Inputs,
+    inputs: RunInputs,
     tally: ReplayReportBuilder,
     progress: Progress,
     law: ConvictionScope,
@@ -131,7 +131,7 @@ class _Replica:
                 return 0
             case Broken(height=height, violation=violation):
                 return self._stop(height, f"the block is not sound ({violation.code})")
-            case Step() as step:
+            case ChainStep() as step:
                 self._signers.follow(step)
                 self._judge(step)
                 return step.size_bytes if self._raise_bars(step) else 0
@@ -140,7 +140,7 @@ class _Replica:
         self._tally.leave(f"{self._name}: not revalidated from height {height} on: {reason}")
         return 0
 
-    def _judge(self, step: Step) -> None:
+    def _judge(self, step: ChainStep) -> None:
         body = step.block.core.body
         if isinstance(body, ModelCandidate) and not self._check_claim(step, body):
             return
@@ -156,7 +156,7 @@ class _Replica:
                 said = f"{seal.node}: {expected}"
                 self._find(step, "VERDICT_DIFFERS", said, str(found), (seal.node, Verdict))
 
-    def _check_claim(self, step: Step, candidate: ModelCandidate) -> bool:
+    def _check_claim(self, step: ChainStep, candidate: ModelCandidate) -> bool:
         """Compare the recorded score on G; whether the candidate can be judged at all.
 
         A claim that was refused for being false is a record of what happened, and no fault of it.
@@ -186,7 +186,9 @@ class _Replica:
         except (BlobError, WeightsError, ProofError):
             return None  # a finding of level L3
 
-    def _expected(self, step: Step, before: ChainState, seal: VerdictSeal) -> Assessment | None:
+    def _expected(
+        self, step: ChainStep, before: ChainState, seal: VerdictSeal
+    ) -> Assessment | None:
         """What the signer should have said; None where that cannot be told from the run."""
         if seal.candidate == NO_CANDIDATE:
             return _ABSENT
@@ -216,7 +218,7 @@ class _Replica:
             case _:
                 return None  # notices: what a hospital knew of others is not on the ledger
 
-    def _raise_bars(self, step: Step) -> bool:
+    def _raise_bars(self, step: ChainStep) -> bool:
         """Follow the chain; whether the bars for the next candidate are known."""
         core = step.block.core
         try:
@@ -234,7 +236,7 @@ class _Replica:
 
     def _find(
         self,
-        step: Step,
+        step: ChainStep,
         code: str,
         expected: str,
         found: str,

@@ -14,7 +14,7 @@ from tclearn.ledger.authority import sealed_statements, signature_check
 from tclearn.ledger.keyring import Keyring
 from tclearn.ledger.signatures import invalid
 
-from ..runs.walk import Step
+from ..runs.walk import ChainStep
 
 
 class Signers:
@@ -30,10 +30,10 @@ class Signers:
         self._law = law
         self._others = others
         self._keys: Keyring | None = None
-        self._step: Step | None = None
+        self._step: ChainStep | None = None
         self._hashes: list[Digest] = []
 
-    def follow(self, step: Step) -> None:
+    def follow(self, step: ChainStep) -> None:
         """Take in the next block."""
         if self._keys is None:
             self._keys = Keyring(step.block, step.after)

@@ -23,7 +23,7 @@ from tclearn.ledger.state import ChainState
 from ..runs.errors import ReportError
 from ..runs.results import RunResult
 from ..runs.summary import WireBytes
-from ..runs.walk import Step, walk
+from ..runs.walk import ChainStep, walk
 from ..runtime.findings import Status
 from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
@@ -191,7 +191,7 @@ def _recorded(run: RunResult) -> LedgerCounts | None:
     directory = reference_of(run.path).directory
     count = _Count()
     for step in walk(directory):
-        if isinstance(step, Step):
+        if isinstance(step, ChainStep):
             count.add(step.block, step.after)
     return count.result(directory.name)
 

@@ -37,7 +37,7 @@ class IncomparableError(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Inputs:
+class RunInputs:
     """What a run started from."""
 
     scenario: Scenario
@@ -52,13 +52,8 @@ class Inputs:
         return {node: Judge(self.coalition.plan, share.local) for node, share in shares}
 
 
-def rebuild(run: Path, genesis: Genesis, data: Path | None) -> Inputs | tuple[Violation, ...]:
-    """Read the scenario of a run and found its coalition again.
-
-    Args:
-        run: The run directory.
-        genesis: What its ledgers begin with.
-        data: Where the user says that the data are.
+def rebuild(run: Path, genesis: Genesis, data: Path | None) -> RunInputs | tuple[Violation, ...]:
+    """Read the scenario of a run and rebuild its coalition; `data` is a moved data file.
 
     Returns:
         The inputs, or what the genesis names otherwise: ``SCENARIO_DIFFERS``, ``DATA_DIFFERS``,
@@ -84,7 +79,7 @@ def rebuild(run: Path, genesis: Genesis, data: Path | None) -> Inputs | tuple[Vi
         coalition = found(scenario)
     except (ScenarioError, FlError, CryptoError) as error:
         raise IncomparableError(f"the coalition cannot be founded again: {error}") from None
-    return tuple(_differences(coalition, genesis)) or Inputs(scenario, coalition)
+    return tuple(_differences(coalition, genesis)) or RunInputs(scenario, coalition)
 
 
 def _differences(coalition: Coalition, genesis: Genesis) -> Iterator[Violation]:

@@ -12,11 +12,11 @@ from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segmen
 from ..adversaries import expanded
 from ..runtime.directory import replica_name
 from ..runtime.findings import Ending
-from .inputs import IncomparableError, Inputs, rebuild
+from .inputs import IncomparableError, RunInputs, rebuild
 from .summary import read_summary
 
 
-def inputs_to_go_on(run: Path, data: Path | None) -> Inputs:
+def inputs_to_go_on(run: Path, data: Path | None) -> RunInputs:
     """Return what a run started from, if the same program can go on with it here.
 
     Raises:
@@ -33,7 +33,7 @@ def inputs_to_go_on(run: Path, data: Path | None) -> Inputs:
         found = rebuild(run, genesis, data)
     except IncomparableError as error:
         raise StoreError(f"{run} cannot go on: {error}") from None
-    if not isinstance(found, Inputs):
+    if not isinstance(found, RunInputs):
         raise StoreError(f"{run} cannot go on: {found[0]}")
     if found.scenario.ledger.barrier_every is None:
         raise StoreError(

@@ -55,7 +55,7 @@ if TYPE_CHECKING:
     from ..coalition.founding import Coalition
     from ..coalition.outcome import Outcome, RoundRow
     from ..screening.result import Screening
-    from .inputs import Inputs
+    from .inputs import RunInputs
 
 Progress = Callable[["RoundRow"], None]
 """Told of each height as the first hospital records it."""
@@ -172,7 +172,7 @@ def resume(
 
 
 def go_on(
-    out: Path, inputs: "Inputs", progress: Progress = _not_told, *, stopping: Stopping = _never
+    out: Path, inputs: "RunInputs", progress: Progress = _not_told, *, stopping: Stopping = _never
 ) -> RunResult:
     """Do the same with inputs that were read already."""
     directory, known = RunDirectory(out), read_summary(out)

@@ -18,7 +18,7 @@ from tclearn.ledger.storage.segments import read_records
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class ChainStep:
     """One sound block of a replica."""
 
     block: Block
@@ -47,7 +47,7 @@ class Broken:
     """Why."""
 
 
-def walk(directory: Path) -> Iterator[Step | Broken]:
+def walk(directory: Path) -> Iterator[ChainStep | Broken]:
     """Yield the blocks of a replica from its genesis on; a torn tail ends it, and so does a fault.
 
     Memory holds one block.
@@ -63,7 +63,7 @@ def walk(directory: Path) -> Iterator[Step | Broken]:
                 chain.start(block, value) if before is None else chain.extend(before, block, value)
             )
             size = HEADER_SIZE + len(record.payload)
-            yield Step(block, value, before, state, record.file, record.offset, size)
+            yield ChainStep(block, value, before, state, record.file, record.offset, size)
     except (StoreError, Violation) as error:
         unread = Violation("UNREADABLE", "a replica that can be read", str(error))
         violation = error if isinstance(error, Violation) else unread

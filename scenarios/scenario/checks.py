@@ -89,17 +89,17 @@ def breaks_in_data(data: DataSection) -> Iterator[Break]:
         arrays = "; arrays have `sites` and `patients` beside `labels`"
         for key in of_tables(data):
             more = arrays if ARRAYS_SUFFIX in suffixes and key in ("site", "patient") else ""
-            yield ("data", key), f"belongs to a table (.csv, .xlsx, .parquet) only; remove it{more}"
+            yield ("data", key), f"applies to a table (.csv, .xlsx, .parquet) only; remove it{more}"
     if not data.files and data.sha256 is not None:
-        yield ("data", "sha256"), "belongs to a file only; remove it"
+        yield ("data", "sha256"), "applies to a file only; remove it"
     if not data.files and data.signer is not None:
-        yield ("data", "signer"), "belongs to a file only; remove it"
+        yield ("data", "signer"), "applies to a file only; remove it"
     if data.partition in ("dirichlet", "quantity") and data.alpha is None:
         yield ("data", "alpha"), f"missing; partition '{data.partition}' needs one, such as 0.5"
     if data.partition not in ("dirichlet", "quantity") and data.alpha is not None:
-        yield ("data", "alpha"), f"belongs to partition 'dirichlet', found '{data.partition}'"
+        yield ("data", "alpha"), f"requires partition 'dirichlet', found '{data.partition}'"
     if data.partition != "by-site" and data.wards != 1:
-        yield ("data", "wards"), f"belongs to partition 'by-site', found '{data.partition}'"
+        yield ("data", "wards"), f"requires partition 'by-site', found '{data.partition}'"
     if data.prepare.fit == "federated" and data.prepare.impute == "median":
         path = ("data", "prepare", "impute")
         yield path, "sums over hospitals give no median; with fit 'federated' impute the mean"
@@ -108,14 +108,7 @@ def breaks_in_data(data: DataSection) -> Iterator[Break]:
 def breaks_in_planning(
     data: DataSection, model: Model, score: str, others: Mapping[str, object | None]
 ) -> Iterator[Break]:
-    """Check that policies learn from patients who are treated, and all others do not.
-
-    Args:
-        data: What is learned from.
-        model: What is learned.
-        score: What is measured.
-        others: Sections about classes, or about single rows of them; None for those not given.
-    """
+    """Check that dose planning, and only it, trains a policy; it excludes the `others`."""
     plans = data.source == PLANNING
     if plans is not (score == "return"):
         found = f"expected 'return' with the data set '{PLANNING}', and only there, found '{score}'"
@@ -123,11 +116,11 @@ def breaks_in_planning(
     if plans and not isinstance(model, LogisticModel | MlpModel):
         yield ("model", "kind"), f"a policy is 'logistic' or 'mlp', found '{model.kind}'"
     if plans and data.prepare.scale:
-        what = "expected false: treatment goes on from patients as they were measured"
+        what = "expected false: the treatment model needs unscaled measurements"
         yield ("data", "prepare", "scale"), what
     for key, section in others.items():
         if plans and section is not None:
-            yield (key,), "is about classes, and a policy chooses doses; remove it"
+            yield (key,), "applies to classification, not to a dosing policy; remove it"
 
 
 def breaks_in_screening(data: DataSection, model: Model) -> Iterator[Break]:
@@ -135,9 +128,9 @@ def breaks_in_screening(data: DataSection, model: Model) -> Iterator[Break]:
     if not data.test_fraction_ppm and ARRAYS_SUFFIX not in {
         suffix_of(each) for each in data.files.values()
     }:
-        yield ("data", "test_fraction"), "screening is of patients in the test set T; give 20 %"
+        yield ("data", "test_fraction"), "screening needs a test set T; give 20 %"
     if not isinstance(model, MlpModel | LogisticModel):
-        yield ("model", "kind"), f"screening is by 'logistic' or 'mlp', found '{model.kind}'"
+        yield ("model", "kind"), f"screening needs 'logistic' or 'mlp', found '{model.kind}'"
     if isinstance(model, MlpModel) and len(model.hidden) > 1:
         depth = 2 * len(model.hidden)
         what = f"{len(model.hidden)} hidden layers need {depth} encrypted products in a row"
@@ -150,11 +143,11 @@ def breaks_in_combination(
     """Check that single updates are there to be looked at."""
     for key in (*(["combination"] if combines else []), *(["admission"] if admits else [])):
         if scheme != "fedavg":
-            yield (key,), f"belongs to the training scheme 'fedavg', found '{scheme}'"
+            yield (key,), f"requires the training scheme 'fedavg', found '{scheme}'"
         elif proven:
             yield (
                 (key,),
-                "looks at single updates, which proofs of norms hide; remove one of the two",
+                "needs single updates, which norm proofs hide; remove one of the two",
             )
 
 
@@ -186,7 +179,7 @@ def breaks_in_protocol(protocol: ProtocolSection, hospitals: Sequence[str]) -> I
     sets = protocol.quorum_sets
     if protocol.rule != "quorum-sets":
         if sets:
-            yield path, f"belongs to rule 'quorum-sets', found '{protocol.rule}'"
+            yield path, f"requires rule 'quorum-sets', found '{protocol.rule}'"
         return
     if DEFAULT not in sets:
         bare = [hospital for hospital in hospitals if hospital not in sets]
@@ -211,7 +204,7 @@ def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterato
     path: Path = ("protocol", "quorum")
     if protocol.rule != QUORUM:
         if protocol.quorum is not None:
-            yield path, f"stands in the place of a rule, found '{protocol.rule}'; remove one"
+            yield path, f"cannot be combined with a rule, found '{protocol.rule}'; remove one"
     elif protocol.quorum is None:
         yield path, "missing; say how many hospitals decide, such as 4"
     elif protocol.quorum > hospital_count:
@@ -225,7 +218,7 @@ def _breaks_in_authority(protocol: ProtocolSection, hospitals: Sequence[str]) ->
         yield path, f"missing; name the hospital that decides, such as '{hospitals[0]}'"
     elif protocol.authority is not None:
         if protocol.name != "authority":
-            yield path, f"belongs to protocol 'authority', found '{protocol.name}'"
+            yield path, f"requires protocol 'authority', found '{protocol.name}'"
         yield from unknown_hospital(path, protocol.authority, frozenset(hospitals))
 
 
@@ -248,7 +241,7 @@ def _breaks_in_quorum_set(
         here = (*path, "validators", index)
         yield from unknown_hospital(here, validator, known)
         if validator in seen:
-            yield here, f"'{validator}' stands in this quorum set twice"
+            yield here, f"'{validator}' is listed twice in this quorum set"
         seen.add(validator)
     for index, inner in enumerate(quorum_set.inner_sets):
         here = (*path, "inner_sets", index)

@@ -204,15 +204,7 @@ def put(
     grammar: Grammar,
     has_dots: Callable[[YamlPath], bool] = _no_dots,
 ) -> None:
-    """Set one value at a dotted path.
-
-    Args:
-        document: Where it is set.
-        key: The path.
-        value: The value.
-        place: Who says so, for messages.
-        grammar: The JSON Schema, which knows the defaults.
-        has_dots: As of ``override``.
+    """Set one value at a dotted path, like `override`; messages name `place` as its origin.
 
     Raises:
         ScenarioError: There is nothing like it to set.
@@ -352,13 +344,7 @@ def _formed(key: object, value: Tree) -> Tree:
 
 
 def keep_places(document: Document, section: str, origins: Sequence[int]) -> None:
-    """Say of a list that was made anew where each of its entries was written.
-
-    Args:
-        document: What it stands in.
-        section: The key of the list.
-        origins: For each entry the place that it, or what it was made of, had in the list before.
-    """
+    """Update the line numbers of a rebuilt list; `origins` has each entry's former index."""
     for places in (document.lines, document.overrides):
         _move(places, section, origins)
 

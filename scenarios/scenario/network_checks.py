@@ -34,7 +34,7 @@ def breaks_in_network(network: NetworkSection, hospitals: Sequence[str]) -> Iter
     degree, count = network.degree, len(hospitals)
     if network.graph != "random-regular":
         if degree is not None:
-            yield path, "belongs to graph 'random-regular' only; remove it"
+            yield path, "applies to graph 'random-regular' only; remove it"
     elif degree is None:
         yield path, "missing; graph 'random-regular' needs one, such as 4"
     elif degree >= count:
@@ -50,11 +50,11 @@ def _breaks_in_delivery(network: NetworkSection) -> Iterator[Break]:
     if network.retransmit_us == 0:
         yield ("network", "retransmit"), "expected more than zero, or never"
     if network.order == "fifo" and network.reordering_ppm:
-        yield ("network", "reordering"), "belongs to order 'free', found 'fifo'"
+        yield ("network", "reordering"), "requires order 'free', found 'fifo'"
     before = network.before_gst
     if network.gst_us is None:
         if before is not None:
-            yield ("network", "before_gst"), "belongs to a 'gst'; give one or remove it"
+            yield ("network", "before_gst"), "requires 'gst'; give one or remove it"
     elif before is None or (before.latency is None and before.loss_ppm is None):
         yield ("network", "before_gst"), "missing; say the latency or the loss before 'gst'"
     if before is not None and before.latency is not None:

@@ -180,7 +180,7 @@ def _breaks_in_trust(
         rules = "'majority', 'two-thirds' and 'quorum-sets'"
         yield (*path, "kind"), f"members change under the rules {rules}, found '{protocol.rule}'"
     elif isinstance(notice, Trust) and not declares:
-        yield (*path, "kind"), f"'trust' belongs to rule 'quorum-sets', found '{protocol.rule}'"
+        yield (*path, "kind"), f"'trust' requires rule 'quorum-sets', found '{protocol.rule}'"
     elif declares and not notice.quorum_sets:
         yield (*path, "quorum_sets"), "missing; say whom the members trust after it"
     elif (
@@ -191,5 +191,5 @@ def _breaks_in_trust(
         missing = f"missing '{notice.hospital}'; say whom it trusts, or give a default"
         yield (*path, "quorum_sets"), missing
     elif notice.quorum_sets and not declares:
-        yield (*path, "quorum_sets"), f"belongs to rule 'quorum-sets', found '{protocol.rule}'"
+        yield (*path, "quorum_sets"), f"requires rule 'quorum-sets', found '{protocol.rule}'"
     yield from breaks_in_quorum_sets((*path, "quorum_sets"), notice.quorum_sets, known)

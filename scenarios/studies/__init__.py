@@ -18,5 +18,6 @@ __all__ = [
     "statistics",
     "stopping",
     "store",
+    "task",
     "work",
 ]

@@ -148,7 +148,7 @@ def _status_recorded(directory: StudyDirectory, record: StudyRecord) -> Iterator
         with suppress(StoreError):
             record.write(directory, "failed", reason=str(error) or type(error).__name__)
         if isinstance(error, _TRANSIENT):
-            error.add_note(f"what is computed is kept; {advice}")
+            error.add_note(f"finished work is saved; {advice}")
         raise
     record.write(directory, "finished")
 

@@ -9,15 +9,15 @@ from ..articles.levels import ObservedCell, observe_cells
 from ..articles.published_crypto import ENCRYPTED
 from ..articles.published_protocol import Cheat, ServerRun
 from ..articles.zkfl_pq import AblationRow, OurRun, compare_with_paper
-from ..observers.matrix import Seen
+from ..observers.matrix import ObserverRow
 from ..runs.words import cheat_rows
-from ..studies.plan import Plan
+from ..studies.plan import StudyPlan
 from ..studies.schema import AppendixSection
 from ..text.parts import Facts, Output, Part, Table, bold, dim
 from ..text.words import duration, percent, seconds, size
 
 
-def appendix_output(section: AppendixSection, plan: Plan, saved: Measurements) -> Output:
+def appendix_output(section: AppendixSection, plan: StudyPlan, saved: Measurements) -> Output:
     """Make the measurements that are not saved yet, and show all."""
     if section.kind == "observers":
         cells = observe_cells(plan, saved)
@@ -52,7 +52,7 @@ def _observers(cells: Sequence[ObservedCell]) -> Iterator[Part]:
     yield dim("A malicious member can decrypt all updates under a joint key.")
 
 
-def _reads(seen: Seen) -> str:
+def _reads(seen: ObserverRow) -> str:
     return f"{seen.models}, {seen.updates} of {seen.updates_of}"
 
 

@@ -4,9 +4,9 @@ import time
 from dataclasses import dataclass
 
 from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.scenarios.studies.cell import Task
 from tclearn.scenarios.studies.measures import SAFETY
 from tclearn.scenarios.studies.portfolio.attacks import Portfolio
-from tclearn.scenarios.studies.task import Task
 from tests.mutants.catalogue import Mutant
 
 

@@ -24,7 +24,7 @@ def test_ctrl_c_twice_in_a_run_leaves_ledgers_and_a_summary(tmp_path: Path) -> N
     process.send_signal(signal.SIGINT)
     status, out, err = ended(process)
     assert status == 130
-    assert err.endswith("tclearn: stopping; the event under way ends first\n")
+    assert err.endswith("tclearn: stopping after the current event\n")
     assert "interrupted: what was recorded is on the disk and can be audited" in out
     found = summary(tmp_path / "r")
     assert found["status"] == "interrupted"

@@ -145,7 +145,7 @@ def test_a_study_that_is_asked_to_stop_says_how_to_go_on(
     status, out, err = ended(process)
     assert (status, out) == (128 + number, "")
     assert err.splitlines()[-2:] == [
-        "tclearn: stopping; what is computed is kept",
+        "tclearn: stopping; finished work is saved",
         "tclearn: to resume: tclearn study x.yaml --workers 2 --out studies/rates --resume",
     ]
     assert summary(tmp_path / "studies" / "rates")["status"] == "interrupted"

@@ -219,7 +219,7 @@ def test_whoever_comes_and_goes_no_two_hospitals_ever_part(tmp_path: Path) -> No
             ),
             "remove its other changes",
         ),
-        ("{kind: trust, hospital: hospital-1, from_round: 1}", "belongs to rule 'quorum-sets'"),
+        ("{kind: trust, hospital: hospital-1, from_round: 1}", "requires rule 'quorum-sets'"),
         ("{kind: vanish, hospital: hospital-1, from_round: 1}", "notices.0.kind"),
     ],
 )

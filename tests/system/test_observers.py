@@ -25,7 +25,7 @@ from tclearn.scenarios.observers.matrix import Matrix, matrix_of, tap_of
 from tclearn.scenarios.observers.overheard import parts_of
 from tclearn.scenarios.observers.years import DEFAULT, Algorithm, Years, read_years, steps
 from tclearn.scenarios.replay.rerun import replayed
-from tclearn.scenarios.runs.inputs import Inputs
+from tclearn.scenarios.runs.inputs import RunInputs
 from tclearn.scenarios.runs.wiretap import KIND, Wiretap, readable
 from tclearn.scenarios.scenario.load import parse
 from tclearn.scenarios.scenario.scenario import Scenario
@@ -46,7 +46,7 @@ def heard(
     years: Years = DEFAULT, more: Mapping[str, Any] = {}, **protection: Any
 ) -> tuple[Wiretap, Matrix, list[str]]:
     scenario = scenario_with(more, **protection)
-    inputs = Inputs(scenario, found(scenario, MADE_BY))
+    inputs = RunInputs(scenario, found(scenario, MADE_BY))
     tap = tap_of(inputs)
     with replayed(inputs, lambda *_: None, follower=tap) as (directory, outcome):
         types = [row.type.value for row in outcome.rounds]

@@ -49,7 +49,7 @@ from tclearn.scenarios.coalition.learning.judge import FIRST_BAR
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.replay import ReplayReport, audit_by_replay
 from tclearn.scenarios.runs import inputs as replay_inputs
-from tclearn.scenarios.runs.inputs import Inputs
+from tclearn.scenarios.runs.inputs import RunInputs
 from tclearn.scenarios.runtime.directory import RunDirectory
 from tclearn.scenarios.scenario.load import load, parse, resolved_yaml
 from tclearn.scenarios.scenario.provenance import Provenance, environment, provenance, sources
@@ -108,7 +108,7 @@ def twins(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="module")
 def operator() -> "Operator":
     scenario = parse(SMALL, "small.yaml")
-    return Operator(Inputs(scenario, found(scenario)))
+    return Operator(RunInputs(scenario, found(scenario)))
 
 
 @pytest.fixture
@@ -154,7 +154,7 @@ def assert_hidden_below(run: Path) -> None:
 class Operator:
     """Whoever runs the simulation: has the scenario, and with it every key and all data."""
 
-    inputs: Inputs
+    inputs: RunInputs
 
     def sign(self, node: NodeId, statement: Statement) -> bytes:
         coalition = self.inputs.coalition
@@ -363,7 +363,7 @@ def test_a_verdict_on_no_candidate_is_a_rejection_at_the_deadline(
 ) -> None:
     run = Path(shutil.copytree(twins, tmp_path / "run"))
     scenario = load(run / "scenario.yaml")
-    operator = Operator(Inputs(scenario, found(scenario)))
+    operator = Operator(RunInputs(scenario, found(scenario)))
     name, height, seal = next(
         (name, height, seal)
         for name in names(run)

@@ -13,7 +13,7 @@ from tclearn.scenarios.errors import ScenarioError
 from tclearn.scenarios.observers.matrix import observe
 from tclearn.scenarios.observers.patients import check_invertible
 from tclearn.scenarios.runs import wiretap
-from tclearn.scenarios.runs.inputs import Inputs
+from tclearn.scenarios.runs.inputs import RunInputs
 from tclearn.scenarios.runs.joint_key_cheats import _Round, try_cheats
 from tclearn.scenarios.runs.norm_proofs import rule_words
 from tclearn.scenarios.runs.running import run
@@ -117,4 +117,4 @@ def test_observers_reconstruct_patients_only_from_what_they_opened(tmp_path) -> 
 def test_a_policy_is_not_inverted() -> None:
     scenario = load("dose-planning")
     with pytest.raises(ScenarioError, match="found a dosing policy"):
-        check_invertible(Inputs(scenario, found(scenario)))
+        check_invertible(RunInputs(scenario, found(scenario)))

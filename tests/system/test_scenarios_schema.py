@@ -283,9 +283,9 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"data": {"label": "y"}},
-        "data.label: belongs to a table (.csv, .xlsx, .parquet) only; remove it",
+        "data.label: applies to a table (.csv, .xlsx, .parquet) only; remove it",
     ),
-    ({"data": {"alpha": 0.5}}, "data.alpha: belongs to partition 'dirichlet', found 'iid'"),
+    ({"data": {"alpha": 0.5}}, "data.alpha: requires partition 'dirichlet', found 'iid'"),
     (
         {"data": {"partition": "dirichlet"}},
         "data.alpha: missing; partition 'dirichlet' needs one, such as 0.5",
@@ -293,7 +293,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     # quorum sets
     (
         {"protocol": {"quorum_sets": {"default": nested(1)}}},
-        "protocol.quorum_sets: belongs to rule 'quorum-sets', found 'two-thirds'",
+        "protocol.quorum_sets: requires rule 'quorum-sets', found 'two-thirds'",
     ),
     (
         quorums(),
@@ -336,7 +336,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         ),
         (
             "protocol.quorum_sets.default.inner_sets.0.validators.1: "
-            "'hospital-1' stands in this quorum set twice"
+            "'hospital-1' is listed twice in this quorum set"
         ),
     ),
     (
@@ -356,7 +356,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"network": {"degree": 3}},
-        "network.degree: belongs to graph 'random-regular' only; remove it",
+        "network.degree: applies to graph 'random-regular' only; remove it",
     ),
     (regular(5, None), "network.degree: missing; graph 'random-regular' needs one, such as 4"),
     (regular(4, 4), "network.degree: expected less than the 4 hospitals, found 4"),
@@ -438,7 +438,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"network": {"retransmit": "0 s"}}, "network.retransmit: expected more than zero, or never"),
     (
         {"network": {"order": "fifo", "reordering": "1 %"}},
-        "network.reordering: belongs to order 'free', found 'fifo'",
+        "network.reordering: requires order 'free', found 'fifo'",
     ),
     (
         {"network": {"order": "lifo"}},
@@ -450,7 +450,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"network": {"before_gst": {"loss": "1 %"}}},
-        "network.before_gst: belongs to a 'gst'; give one or remove it",
+        "network.before_gst: requires 'gst'; give one or remove it",
     ),
     (
         {"network": {"regions": {"preset": "wrld"}}},

@@ -117,7 +117,7 @@ def test_a_quorum_is_a_number_or_more_than_a_share(
         ("{rule: quorum}", "quorum: missing; say how many hospitals decide, such as 4"),
         (
             "{rule: majority, quorum: 4}",
-            "quorum: stands in the place of a rule, found 'majority'; remove one",
+            "quorum: cannot be combined with a rule, found 'majority'; remove one",
         ),
     ],
 )

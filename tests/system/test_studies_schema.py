@@ -40,7 +40,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         HEAD + "question: {kind: mean, of: messages}\nreplications: {precision: 2 %}\n",
         (),
-        "x.yaml:4: replications: a precision is asked of rates, and the question is for a mean",
+        "x.yaml:4: replications: a precision applies to rates, and the question is for a mean",
     ),
     (ASKED, ("batch=0",), "--set batch=0: batch: expected at least 1, found 0"),
     (ASKED, ("replications",), "--set replications: expected a path and a value, such as"),
@@ -187,7 +187,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         ASKED + "fidelity: full\nverdicts: {good: 90 %}\n",
         (),
-        "x.yaml:5: verdicts: belongs to the fidelity 'protocol'; hospitals validate models here",
+        "x.yaml:5: verdicts: requires the fidelity 'protocol'; hospitals validate models here",
     ),
     (
         ASKED + "calibration: none.yaml\n",

@@ -30,7 +30,7 @@ LINE_COUNT_MAX: Final = 60
 """Rounds printed during a run; longer runs print the rejected ones and every n-th."""
 
 commands = typer.Typer()
-_stopping = partial(stop_on_signal, "stopping; the event under way ends first")
+_stopping = partial(stop_on_signal, "stopping after the current event")
 
 
 @command(commands, "run quickstart --seed 7 --out runs/seven", runs_code=True)

@@ -93,7 +93,7 @@ def study(
         scheduler=scheduler,
     )
     with (
-        stop_on_signal("stopping; what is computed is kept") as stop,
+        stop_on_signal("stopping; finished work is saved") as stop,
         progress_bar(remaining=True, hidden=quiet) as bar,
     ):
         try:
