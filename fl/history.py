@@ -56,7 +56,7 @@ class Conformal:
 
 
 @dataclass(frozen=True, slots=True)
-class UsualLength:
+class StepLengthCheck:
     """Refuses a model that is farther from the one before than is usual."""
 
     history: int

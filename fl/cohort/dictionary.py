@@ -29,7 +29,7 @@ OUTCOME: Final = "outcome"
 
 
 @dataclass(frozen=True, slots=True)
-class Values:
+class ValueSummary:
     """What stands in a column, or in the rows of one site."""
 
     gaps: int
@@ -43,7 +43,7 @@ class Values:
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class ColumnSummary:
     """One column."""
 
     name: str
@@ -53,11 +53,11 @@ class Entry:
     """How its cells are read."""
     distinct: int
     """How many of its values are different."""
-    values: Values
+    values: ValueSummary
     """In all rows."""
     gap_words: Mapping[str, int] = field(default_factory=dict)
     """What stands for a missing value, and how often; an empty cell is the empty text."""
-    sites: Mapping[str, Values] = field(default_factory=dict)
+    sites: Mapping[str, ValueSummary] = field(default_factory=dict)
     """By site, where there are sites."""
     remarks: tuple[str, ...] = ()
     """What looks odd, a sentence each."""
@@ -67,7 +67,7 @@ class Entry:
 class Dictionary:
     """All columns of a data set."""
 
-    entries: tuple[Entry, ...]
+    entries: tuple[ColumnSummary, ...]
     """In the order of the file; of images, the outcome alone."""
     remarks: tuple[str, ...]
     """What was passed over in the files, a sentence each."""
@@ -112,7 +112,7 @@ def dictionary_of(
     return Dictionary(tuple(entries), dataset.remarks)
 
 
-def _feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> Entry:
+def _feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> ColumnSummary:
     """Describe a column that is learned from."""
     name = dataset.feature_names[index]
     column = dataset.measurements[:, index].astype(np.float64) / dataset.pixel_max
@@ -127,7 +127,7 @@ def _feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> Entry
         return replace(entry, kind="categories", remarks=remarks)
     sites = {site: _numbers(column[rows]) for site, rows in by_site.items()}
     medians = {site: values.median for site, values in sites.items()}
-    return Entry(
+    return ColumnSummary(
         name=name,
         role="feature",
         kind="numbers",
@@ -138,34 +138,34 @@ def _feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> Entry
     )
 
 
-def _numbers(column: Measurements) -> Values:
+def _numbers(column: Measurements) -> ValueSummary:
     """Describe numbers."""
     present = column[~np.isnan(column)]
     gaps = len(column) - len(present)
     if not len(present):
-        return Values(gaps)
-    return Values(gaps, float(present.min()), float(np.median(present)), float(present.max()))
+        return ValueSummary(gaps)
+    return ValueSummary(gaps, float(present.min()), float(np.median(present)), float(present.max()))
 
 
 def _names(
     name: str, role: Role, codes: Labels, texts: Sequence[str], by_site: Mapping[str, Rows]
-) -> Entry:
+) -> ColumnSummary:
     """Describe names, given as indices; one below 0 is a missing one."""
 
-    def counted(rows: Labels) -> Values:
+    def counted(rows: Labels) -> ValueSummary:
         missing = int((rows < 0).sum())
         if role == "patient" or (role == "dropped" and len(texts) > NAMES_MAX):
-            return Values(missing)  # ids and free text may identify patients
+            return ValueSummary(missing)  # ids and free text may identify patients
         counts = np.bincount(rows[rows >= 0], minlength=len(texts))
         most = np.argsort(-counts, kind="stable")[:NAMES_MAX]
         names = {texts[index]: int(counts[index]) for index in most if counts[index]}
-        return Values(missing, names=names)
+        return ValueSummary(missing, names=names)
 
     sites = {site: counted(codes[rows]) for site, rows in by_site.items()}
-    return Entry(name, role, "names", len(texts), counted(codes), sites=sites)
+    return ColumnSummary(name, role, "names", len(texts), counted(codes), sites=sites)
 
 
-def _with_remarks(entry: Entry, spec: TableSpec) -> Entry:
+def _with_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
     """Add the remarks on sites and outcome, such as which values count as positive."""
     if entry.role == "site" and not spec.merge:
         return replace(entry, remarks=tuple(of_site_names(list(entry.values.names))))
@@ -183,7 +183,9 @@ def _with_remarks(entry: Entry, spec: TableSpec) -> Entry:
     return replace(entry, remarks=(said, *of_sites(by_site)))
 
 
-def _with_gap_words(entry: Entry, dataset: Dataset, tables: "Sequence[Table]") -> Entry:
+def _with_gap_words(
+    entry: ColumnSummary, dataset: Dataset, tables: "Sequence[Table]"
+) -> ColumnSummary:
     """Add what stands for the missing values of a feature."""
     if not entry.values.gaps:
         return entry

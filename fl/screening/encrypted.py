@@ -34,7 +34,7 @@ _HEADROOM: Final = 0.9
 
 
 @dataclass(frozen=True, slots=True)
-class Form:
+class ScorerShape:
     """What everybody knows of a model: its size, and no weight."""
 
     feature_count: int
@@ -66,7 +66,7 @@ class Form:
         return inside + _doubling(self.width, self.width * self.block_count)
 
 
-def form_of(scorer: Scorer) -> Form:
+def form_of(scorer: Scorer) -> ScorerShape:
     """Return what everybody may know of a scorer.
 
     Raises:
@@ -80,9 +80,9 @@ def form_of(scorer: Scorer) -> Form:
     greatest = np.abs(rows).sum(1) * LIMIT
     if units:
         greatest = greatest**2
-    form = Form(feature_count, units, 1.0)
+    form = ScorerShape(feature_count, units, 1.0)
     room = _HEADROOM * 2.0 ** (form.parameters.integer_bits - 1)
-    found = Form(feature_count, units, max(1.0, float(greatest.sum()) / room))
+    found = ScorerShape(feature_count, units, max(1.0, float(greatest.sum()) / room))
     if found.width * found.block_count > found.parameters.slots:
         raise SpecError(
             f"a model of {feature_count} features and {max(1, 2 * units)} units needs "
@@ -92,12 +92,12 @@ def form_of(scorer: Scorer) -> Form:
     return found
 
 
-def encrypt_model(form: Form, scorer: Scorer, public_key: bytes) -> bytes:
+def encrypt_model(form: ScorerShape, scorer: Scorer, public_key: bytes) -> bytes:
     """Encrypt a model for the patient who has the secret key: the researcher's part."""
     return encrypt_to(form.parameters, public_key, packed_model(form, scorer))
 
 
-def packed_model(form: Form, scorer: Scorer) -> NDArray[np.float64]:
+def packed_model(form: ScorerShape, scorer: Scorer) -> NDArray[np.float64]:
     """Return the weights of a model, block by block."""
     blocks = np.zeros((form.block_count, form.width))
     if scorer.minus is None:
@@ -109,7 +109,7 @@ def packed_model(form: Form, scorer: Scorer) -> NDArray[np.float64]:
     return blocks.ravel()
 
 
-def encrypt_record(form: Form, features: Features, key: CkksKey) -> bytes:
+def encrypt_record(form: ScorerShape, features: Features, key: CkksKey) -> bytes:
     """Encrypt one record, float32[d]: the patient's part."""
     block = np.zeros(form.width)
     block[: form.feature_count + 1] = with_one(features[None])[0]
@@ -117,13 +117,17 @@ def encrypt_record(form: Form, features: Features, key: CkksKey) -> bytes:
 
 
 def screen(
-    form: Form, evaluator: CkksEvaluator, record: bytes, model: bytes, chance: np.random.Generator
+    form: ScorerShape,
+    evaluator: CkksEvaluator,
+    record: bytes,
+    model: bytes,
+    chance: np.random.Generator,
 ) -> bytes:
     """Apply an encrypted model to an encrypted record: the cloud's part.
 
     Args:
         form: The size of the model.
-        evaluator: With the patient's keys for `Form.steps`, which open nothing.
+        evaluator: With the patient's keys for `ScorerShape.steps`, which open nothing.
         record: From `encrypt_record`.
         model: From `encrypt_model`.
         chance: Hides what stands beside the result.
@@ -141,7 +145,7 @@ def screen(
     return evaluator.write(evaluator.add_plain(found, _cover(form.parameters, chance)))
 
 
-def opened(form: Form, key: CkksKey, result: bytes) -> float:
+def opened(form: ScorerShape, key: CkksKey, result: bytes) -> float:
     """Open a score: the patient's part.
 
     Raises:

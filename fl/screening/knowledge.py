@@ -11,14 +11,16 @@ import numpy as np
 from tclearn.crypto.errors import HomomorphicError
 from tclearn.crypto.homomorphic.ckks import CkksKey
 
-from .encrypted import Form
+from .encrypted import ScorerShape
 from .scorer import Floats
 
 TOLERANCE = 0.01
 """How near a decrypted number is to the true one."""
 
 
-def readable(form: Form, held: Sequence[bytes], truths: Mapping[str, Floats]) -> frozenset[str]:
+def readable(
+    form: ScorerShape, held: Sequence[bytes], truths: Mapping[str, Floats]
+) -> frozenset[str]:
     """Return the names of the truths that these pieces show.
 
     Args:
@@ -39,7 +41,7 @@ def readable(form: Form, held: Sequence[bytes], truths: Mapping[str, Floats]) ->
     return frozenset(found)
 
 
-def _keys(form: Form, held: Sequence[bytes]) -> list[CkksKey]:
+def _keys(form: ScorerShape, held: Sequence[bytes]) -> list[CkksKey]:
     keys = []
     for piece in held:
         with suppress(HomomorphicError):

@@ -23,7 +23,7 @@ from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey, Encrypted, e
 
 from ..cohort.dataset import Features
 from ..errors import SpecError, VaultError
-from .encrypted import LINEAR, Form
+from .encrypted import LINEAR, ScorerShape
 from .scorer import Scorer, with_one
 
 VISITS_MAX: Final = 1000
@@ -56,7 +56,7 @@ def encrypt_visit(features: Features, number: int, key: CkksKey, owner: Digest) 
     return encode([owner, number, found])
 
 
-def encrypt_weights(form: Form, scorer: Scorer, public_key: bytes) -> tuple[bytes, ...]:
+def encrypt_weights(form: ScorerShape, scorer: Scorer, public_key: bytes) -> tuple[bytes, ...]:
     """Encrypt a model for all visits of a vault: the researcher's part.
 
     Raises:
@@ -141,7 +141,9 @@ class Vault:
             raise VaultError(f"cannot read {path}: {error.strerror}") from None
 
 
-def opened_visits(form: Form, key: CkksKey, result: bytes, count: int) -> NDArray[np.float64]:
+def opened_visits(
+    form: ScorerShape, key: CkksKey, result: bytes, count: int
+) -> NDArray[np.float64]:
     """Open the scores of all visits, float64[count]: the patient's part.
 
     Raises:

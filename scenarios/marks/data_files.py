@@ -41,7 +41,7 @@ _DECIMALS: Final = re.compile(r"([.,])(\d*)$", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True)
-class Cells:
+class NumericTable:
     """The numbers of a table."""
 
     table: Table
@@ -91,7 +91,9 @@ def arrays_file(arrays: Arrays) -> bytes:
     return stream.getvalue()
 
 
-def read_cells(path: Path, decimal: Sign | None = None, like: Cells | None = None) -> Cells:
+def read_cells(
+    path: Path, decimal: Sign | None = None, like: NumericTable | None = None
+) -> NumericTable:
     """Read the numbers of a table with a header.
 
     Args:
@@ -114,7 +116,7 @@ def read_cells(path: Path, decimal: Sign | None = None, like: Cells | None = Non
             _column(table, name, shown, known if isinstance(known, np.ndarray) else None)
         )
     values, digits, signs = zip(*columns, strict=True)
-    return Cells(table, np.column_stack(values), np.array(digits), signs)
+    return NumericTable(table, np.column_stack(values), np.array(digits), signs)
 
 
 def _column(
@@ -208,7 +210,7 @@ def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
     return Marked(arrays_file(arrays), {name: len(images) for name, images in found.items()})
 
 
-def _written(cells: Cells, marked: NDArray[np.float64], kept: Collection[str]) -> Marked:
+def _written(cells: NumericTable, marked: NDArray[np.float64], kept: Collection[str]) -> Marked:
     """Write a table whose numbers were changed; all other cells stay as they are."""
     table, stream = cells.table, io.StringIO()
     changed = (marked != cells.values) & np.isfinite(marked)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 
 from tclearn.fl.cohort import Dataset
-from tclearn.fl.cohort.dictionary import Entry, Values
+from tclearn.fl.cohort.dictionary import ColumnSummary, ValueSummary
 from tclearn.fl.cohort.summary import SetSummary, missing_by_column, summary
 from tclearn.fl.cohort.units import repeat_count
 
@@ -234,7 +234,7 @@ def _grids(check: DataCheck) -> Iterator[Grid]:
         )
 
 
-def _values(entry: Entry) -> str:
+def _values(entry: ColumnSummary) -> str:
     """Say what stands in a column."""
     values = entry.values
     if values.median is not None:
@@ -246,13 +246,13 @@ def _values(entry: Entry) -> str:
     return ", ".join(names[:NAMES_MAX]) + more
 
 
-def _middle(values: Values) -> str:
+def _middle(values: ValueSummary) -> str:
     """Say what stands in the middle of a site's values, and how many are missing."""
     found = next(iter(values.names), "-") if values.median is None else f"{values.median:g}"
     return f"{found} ({values.gaps} missing)" if values.gaps else found
 
 
-def _gaps(entry: Entry) -> str:
+def _gaps(entry: ColumnSummary) -> str:
     """Say how many values are missing, and what stands for them."""
     if not entry.gap_words:
         return str(entry.values.gaps)

@@ -21,7 +21,7 @@ from tclearn.fl.cohort import Cohort, Samples
 from tclearn.fl.cohort.dataset import Features, Labels, Rows
 from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, logits, spec_of
 from tclearn.fl.screening.encrypted import (
-    Form,
+    ScorerShape,
     encrypt_model,
     encrypt_record,
     form_of,
@@ -146,7 +146,7 @@ class _Held:
 
 
 def _screened(
-    form: Form, scorer: Scorer, record: Features, chance: np.random.Generator, costs: Costs
+    form: ScorerShape, scorer: Scorer, record: Features, chance: np.random.Generator, costs: Costs
 ) -> tuple[float, _Held]:
     """Screen one patient; the score, and what was made on the way."""
     with _timed(costs, "keys_ms"):
@@ -170,7 +170,7 @@ def _screened(
 
 
 def _sees(
-    form: Form, scorer: Scorer, record: Features, score: float, held: _Held
+    form: ScorerShape, scorer: Scorer, record: Features, score: float, held: _Held
 ) -> Mapping[str, tuple[str, ...]]:
     """What each role can read, from the bytes that it made or was handed."""
     truths = {

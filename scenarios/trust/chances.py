@@ -17,7 +17,7 @@ STATES_MAX: Final = 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
-class Chances:
+class FailureProbabilities:
     """What a chance of each node, or each group, means for all."""
 
     of: str
@@ -32,7 +32,7 @@ class Chances:
     """Whether all minimal sets are known; else both are at least so likely."""
 
 
-def chances_of(report: QuorumAnalysis, each: float) -> tuple[Chances, ...]:
+def chances_of(report: QuorumAnalysis, each: float) -> tuple[FailureProbabilities, ...]:
     """Count what the minimal sets of a report say: of nodes, and of groups if it has any.
 
     Args:
@@ -43,7 +43,7 @@ def chances_of(report: QuorumAnalysis, each: float) -> tuple[Chances, ...]:
     if report.merged is not None:
         families.append(("group", report.merged.blocking, report.merged.splitting))
     return tuple(
-        Chances(
+        FailureProbabilities(
             of,
             each,
             containing(blocking, each),
@@ -54,7 +54,7 @@ def chances_of(report: QuorumAnalysis, each: float) -> tuple[Chances, ...]:
     )
 
 
-def chance_sentence(found: Chances) -> str:
+def chance_sentence(found: FailureProbabilities) -> str:
     """What was counted, as a person reads it."""
     least = "" if found.exact else "at least "
     halted, split = (f"{least}{in_percent(each)}" for each in (found.halted, found.split))

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tclearn.fl.errors import SpecError
-from tclearn.fl.history import Conformal, UsualLength
+from tclearn.fl.history import Conformal, StepLengthCheck
 
 LOSSES = st.lists(st.integers(-1_000_000, 1_000_000), max_size=12)
 
@@ -41,7 +41,7 @@ def test_a_loss_is_refused_exactly_if_none_so_large_was_seen(
 
 
 def test_the_usual_length_is_a_median_that_few_cannot_move() -> None:
-    rule = UsualLength(5, 2.0)
+    rule = StepLengthCheck(5, 2.0)
     assert rule.longest([]) is None
     assert rule.longest([10, 12, 11, 9_000, 9_000]) == 24
     assert rule.longest([500, 10, 10, 10, 10, 10]) == 20
@@ -53,4 +53,4 @@ def test_rules_that_make_no_sense_are_refused() -> None:
     with pytest.raises(SpecError, match="least_ppm is 0 to 1000000, not -1"):
         Conformal(1, -1)
     with pytest.raises(SpecError, match=r"times_median is at least 1, not 0\.5"):
-        UsualLength(1, 0.5)
+        StepLengthCheck(1, 0.5)

@@ -11,7 +11,7 @@ from tclearn.fl.errors import SpecError, VaultError
 from tclearn.fl.model import ModelSpec, as_tensors, initial_weights, logits
 from tclearn.fl.screening.encrypted import (
     LINEAR,
-    Form,
+    ScorerShape,
     encrypt_model,
     encrypt_record,
     form_of,
@@ -123,7 +123,7 @@ def person(tmp_path_factory: pytest.TempPathFactory) -> Person:
     return somebody
 
 
-def screened(person: Person, model: Scorer) -> tuple[Form, bytes]:
+def screened(person: Person, model: Scorer) -> tuple[ScorerShape, bytes]:
     form = form_of(model)
     evaluator = CkksEvaluator(LINEAR, person.key.evaluation_keys())
     weights = encrypt_weights(form, model, person.public)
