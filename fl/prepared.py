@@ -109,6 +109,9 @@ class Prepared(nn.Module):
         Raises:
             DataError: The number of columns is wrong.
         """
+        shape = self.preprocessing["image_shape"]
+        if measured.ndim == 4 and list(measured.shape[1:]) != shape:
+            measured = measured.movedim(-1, 1)  # colours last, as in MedMNIST
         if measured.ndim < 2 or measured.flatten(1).shape[1] != len(self.columns):
             found = list(measured.shape)
             raise DataError(f"expected input [n, {len(self.columns)}], found {found}")

@@ -54,7 +54,11 @@ def input_facts(preprocessing: Mapping[str, Any] | None) -> list[tuple[str, str]
     if preprocessing is None:
         return [("input", "unknown: the data of the run were not found, so nothing is scaled")]
     shape, count = preprocessing["image_shape"], len(preprocessing["columns"])
-    columns = f"images of {' x '.join(map(str, shape))}, flattened" if shape else f"{count} columns"
+    columns = (
+        f"images of {' x '.join(map(str, shape))}, channels first, flattened"
+        if shape
+        else f"{count} columns"
+    )
     return [
         ("input", f"{columns}; the card and --json give order and preprocessing"),
         ("output", f"scores for {', '.join(preprocessing['classes'])}"),

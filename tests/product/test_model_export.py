@@ -14,9 +14,12 @@ from hypothesis import strategies as st
 from safetensors.torch import load_file, save
 
 import tclearn
+from tclearn.fl.cohort.arrays import read_npz
+from tclearn.fl.cohort.preparation import BY_G, fitted
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.foreign import foreign_weights
 from tclearn.fl.model import ModelSpec, flatten, from_bytes, initial_weights, scores, spec_of
+from tclearn.fl.prepared import Prepared
 from tclearn.scenarios.scenario.data import fitted_by
 from tclearn.scenarios.scenario.load import load
 from tclearn.scenarios.scenario.streams import stream_seed
@@ -56,8 +59,8 @@ def place(tmp_path_factory):
 
 def prepared_in_the_run(place):
     scenario = load(place / "mine.yaml")
-    fitted = fitted_by(scenario, stream_seed(scenario.seed, "cohort"))
-    return torch.tensor(fitted.features(np.arange(300)))
+    fit = fitted_by(scenario, stream_seed(scenario.seed, "cohort"))
+    return torch.tensor(fit.features(np.arange(300)))
 
 
 def test_onnx_scores_measured_patients_as_the_run_scores_prepared_ones(place):
@@ -166,3 +169,12 @@ def test_errors_of_a_users_module_name_its_line(tmp_path, monkeypatch):
     assert called("export-model", "run")[0] == 0
     genesis = "run/ledger/hospital-1/00000000.seg"
     assert called("check-model", "run.safetensors", "--genesis", genesis)[0] == 0
+
+
+def test_images_may_have_their_colours_first_or_last(tmp_path):
+    images = np.random.default_rng(0).integers(0, 256, (20, 5, 6, 3), np.uint8)
+    np.savez(tmp_path / "x.npz", train_images=images, train_labels=np.arange(20) % 2)
+    fit = fitted(read_npz({"": tmp_path / "x.npz"}, "x"), [np.arange(20)], BY_G)
+    model, pixels = Prepared(fit, torch.nn.Identity()), torch.tensor(images)
+    for batch in (pixels, pixels.movedim(-1, 1)):
+        np.testing.assert_allclose(model(batch), fit.features(np.arange(20)))
