@@ -12,6 +12,7 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
+from zlib import crc32
 
 import pytest
 
@@ -21,8 +22,8 @@ from tests.corpus.make import CORPUS, HERE, folder
 from tests.corpus.mutants import ROOT, mutants
 from tests.places import CAMPAIGN
 
-TAKEN = 12
-"""Mutants that the normal suite takes, or a few more, however many there are."""
+ONE_IN = 32
+"""The normal suite takes one of so many mutants, by name: other edits do not change which."""
 PROCESSES = 2
 SURVIVED = "-"
 
@@ -132,11 +133,10 @@ def outcomes(cases: Path, numbers: Sequence[int]) -> Iterator[tuple[int, str]]:
 
 def test_every_check_that_is_taken_out_is_missed_by_some_case(cases: Path) -> None:
     everything = mutants()
-    step = len(everything) // TAKEN
     numbers = [
         number
         for number, mutant in enumerate(everything)
-        if CAMPAIGN or (number % step == 0 and mutant.name not in EQUIVALENT)
+        if CAMPAIGN or (crc32(mutant.name.encode()) % ONE_IN == 0 and mutant.name not in EQUIVALENT)
     ]
     found = dict(outcomes(cases, numbers))
     assert sorted(found) == numbers

@@ -58,8 +58,8 @@ FILES = (
     *sorted(
         f"ledger/audit/{path.name}"
         for path in (ROOT / "ledger/audit").glob("*.py")
-        # One checks nothing, it puts together what was found; the other is no part of an audit.
-        if path.stem not in ("charges", "lone_record")
+        # The first only groups findings; the others are no part of an audit.
+        if path.stem not in ("charges", "lone_record", "reference")
     ),
 )
 """The verifier."""
