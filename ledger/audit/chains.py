@@ -1,9 +1,9 @@
-"""Which chain speaks of whom: replicas that begin with one genesis, and whom it may convict.
+"""Groups replicas by their genesis, and decides which hospitals each chain may convict.
 
-No count of folders can say which of two chains is the coalition's: a liar writes as many as it
-likes, with members that it has made up. An anchor can. Without one, a chain convicts nobody whose
-own replica begins with another genesis. So no liar can have an honest hospital convicted; and one
-that begins its own replica anew is not named until there is an anchor.
+A dishonest member can write any number of folders for invented members, so counting folders cannot
+identify the coalition's chain. An anchor can. Without one, a chain convicts only hospitals whose
+own replica belongs to it. This protects honest hospitals, at a price: a culprit that moves its
+replica to another chain is not named until an anchor is given.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

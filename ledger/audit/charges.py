@@ -1,4 +1,4 @@
-"""What an audit holds against whom: findings put together, counted, and by whom they convict."""
+"""Groups the findings of an audit, and lists the proven faults of each hospital."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -23,7 +23,7 @@ class FindingGroup:
 
 
 @dataclass(frozen=True, slots=True)
-class Charge:
+class ProvenFault:
     """What a hospital is convicted of."""
 
     node: NodeId
@@ -58,14 +58,14 @@ def grouped(findings: Iterable[Finding]) -> list[FindingGroup]:
     ]
 
 
-def charges(findings: Iterable[Finding], recorded: Sequence[RecordedFault]) -> list[Charge]:
+def charges(findings: Iterable[Finding], recorded: Sequence[RecordedFault]) -> list[ProvenFault]:
     """Whom findings and records of the chain convict, sorted by name; each rule once."""
     broken: dict[tuple[NodeId, str], list[Finding]] = {}
     for finding in findings:
         for culprit in finding.culprits:
             broken.setdefault((NodeId(culprit), finding.code), []).append(finding)
     found = [
-        Charge(
+        ProvenFault(
             node,
             code,
             _span(each.height for each in same),
@@ -75,7 +75,9 @@ def charges(findings: Iterable[Finding], recorded: Sequence[RecordedFault]) -> l
         for (node, code), same in broken.items()
     ]
     found += [
-        Charge(each.node, each.code, (each.height,), None, each.file, each.proof, each.judged_by)
+        ProvenFault(
+            each.node, each.code, (each.height,), None, each.file, each.proof, each.judged_by
+        )
         for each in recorded
     ]
     return sorted(found, key=lambda charge: (natural(charge.node), charge.code, charge.heights))

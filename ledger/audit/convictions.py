@@ -1,7 +1,7 @@
-"""Whom an audit convicts: by forks, by what replicas hold side by side, and by evidence.
+"""Collects convictions from forks, from contradictions between replicas, and from evidence files.
 
-Every conviction rests on signatures of the convicted, and on a chain that may speak of it
-(`ledger.audit.chains`). Who is convicted by one of these is not told again by a weaker one.
+A conviction needs the culprit's signatures and a chain that may convict it (`ledger.audit.chains`).
+Weaker evidence against a hospital that is already convicted is not reported.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,8 +1,7 @@
-"""Whether an audit saw everything: whose replicas are there, and what vouches for their records.
+"""Completeness of an audit: which replicas are present, and what covers their records.
 
-A replica shows what it holds, and never what was taken away. The genesis names whose replicas there
-must be; a head that the owner signed shows that the log was this log, up to its size; an anchor or
-a policy counts for what it covers and for nothing else. What is left over is said in sentences.
+A replica cannot show what was removed from it. The chain names the replicas that must exist. A
+checkpoint, an anchor or a policy fixes a log up to its size. Every remaining gap is reported.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,6 @@
-"""Files of evidence that the hospitals of a run kept: each is judged by the chain that it is about.
+"""Verifies the files in ``evidence/``, each against the chain that it names.
 
-Anybody can put files there. One that proves nothing accuses nobody; how many were passed over is
-said.
+Any member can put files there. Files that prove nothing are only counted.
 """
 
 import re

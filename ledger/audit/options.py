@@ -1,4 +1,4 @@
-"""How an audit is done: how far, with what that was kept elsewhere, from where on."""
+"""Options of an audit: its level, external copies, and where an earlier audit ended."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

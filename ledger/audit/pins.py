@@ -1,7 +1,6 @@
-"""What a replica's log must have been at some size: its own checkpoints, anchors, earlier audits.
+"""Known roots of a replica's log, from its checkpoints, an anchor or an earlier audit.
 
-A hash chain shows that the records fit each other; only a root that was kept, or cosigned by
-others, shows that they are the records that once stood there.
+A hash chain shows that the records fit together. Only a known root shows that they are unchanged.
 """
 
 from collections.abc import Iterable

@@ -1,9 +1,8 @@
-"""Whom records of evidence convict.
+"""Convictions by evidence blocks.
 
-A quorum has signed what a record says, and nobody which file shows it: a replica may name any file
-beside a true record. So a record is judged by every file that replicas name for it, and one that
-shows nothing clears nobody. Where the right one may be gone, the word of a quorum that the
-convicted trusts itself stands for it.
+A quorum signs the content of such a block, but not the name of its evidence file. The block is
+therefore checked against every file that a replica names for it, and a wrong file clears no
+culprit. If the file is missing, the block convicts only a hospital that trusts the signing quorum.
 """
 
 from collections.abc import Callable, Iterator

@@ -1,7 +1,7 @@
-"""The replica that a reader is shown who names none.
+"""Chooses the replica that a command reads if the user names none.
 
-Of the chain that most of its own members begin with, the longest replica whose last block a quorum
-has signed. A liar may have a folder whose name comes first, and more records than all others.
+It is the longest replica that a quorum has certified up to its last record, on the chain with the
+most member folders. Neither name nor length suffices: a dishonest member chooses both.
 """
 
 from collections import deque

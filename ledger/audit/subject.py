@@ -1,4 +1,4 @@
-"""What is audited: the directory of a run, or the folder of one replica, wherever it stands."""
+"""Finds the target of an audit: the replicas of a run, or a single replica."""
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

@@ -1,7 +1,7 @@
-"""Heads that others have cosigned and that are not beside their log: they may have been taken away.
+"""Detects checkpoints that witnesses have cosigned but that are missing from their replica.
 
-An owner keeps a head before it asks anybody to cosign it, and a witness notes what it cosigns. That
-note is the witness' word alone: it makes an audit doubt, and convicts nobody.
+An owner stores a checkpoint before it asks for cosignatures, and a witness notes what it cosigns.
+That note is unsigned, so it makes an audit incomplete and convicts no hospital.
 """
 
 from collections.abc import Iterator, Sequence

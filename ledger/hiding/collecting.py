@@ -49,7 +49,7 @@ from .keys import EpochKeys
 
 
 @dataclass(frozen=True, slots=True)
-class Hidden:
+class MaskedContribution:
     """A hidden update, with what its author keeps until its round is closed."""
 
     slot: int
@@ -67,7 +67,7 @@ class Hidden:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class UpdateContext:
     """Where an update belongs."""
 
     slot: int
@@ -85,10 +85,10 @@ def hide(
     threshold: int,
     values: Ints,
     sample_count: int,
-    place: Place,
+    place: UpdateContext,
     keys: EpochKeys,
     secrets: Sequence[bytes],
-) -> Hidden:
+) -> MaskedContribution:
     """Hide an update and prove its norm; of one that is too long, prove that of zeros, as a cheat.
 
     Args:
@@ -127,7 +127,7 @@ def hide(
     except ProofError:  # too long: only a cheat gets here, and proves something else
         proof = proven(commit(params, 0 * values, secrets[0]))
     entry = replace(entry, proof=sha256(proof))
-    return Hidden(slot, entry, proof, pledge, payload, response)
+    return MaskedContribution(slot, entry, proof, pledge, payload, response)
 
 
 def _pledge(keys: EpochKeys, slot: int, threshold: int, payload: Digest) -> Pledge:

@@ -38,8 +38,8 @@ from ..evidence.opening import (
 )
 from ..format.collection import Answer
 from .keys import EpochKeys
-from .messages import AnswerMessage, Vectors
-from .summed import Summed
+from .messages import AnswerMessage, DisputeVectors
+from .summed import CollectedSum
 
 Seeds = Mapping[PairName, SeedOpening]
 """By pair, the seed that both have for the slot."""
@@ -48,7 +48,7 @@ Seeds = Mapping[PairName, SeedOpening]
 class Dispute:
     """What one hospital knows of a sum that does not open."""
 
-    def __init__(self, summed: Summed, keys: EpochKeys | None) -> None:
+    def __init__(self, summed: CollectedSum, keys: EpochKeys | None) -> None:
         """Begin with nothing said.
 
         Args:
@@ -60,7 +60,7 @@ class Dispute:
         self._sum = summed
         self._keys = keys
         self._answers: dict[NodeId, AnswerMessage] = {}
-        self._vectors: dict[NodeId, Vectors] = {}
+        self._vectors: dict[NodeId, DisputeVectors] = {}
         self._seeds: dict[PairName, SeedOpening] = {}
         self._shown: dict[str, Shown] = {}
         self._functionals: dict[NodeId, Functional] = {}
@@ -96,7 +96,7 @@ class Dispute:
             raise Violation("BAD_ANSWER", f"an answer of {author} in time", "a late one")
         self._answers.setdefault(author, message)
 
-    def see(self, author: NodeId, vectors: Vectors) -> None:
+    def see(self, author: NodeId, vectors: DisputeVectors) -> None:
         """Take in what an author had handed in.
 
         Raises:

@@ -12,7 +12,7 @@ from ..wire import Checks, Purpose, WireMessage
 
 
 @dataclass(frozen=True, slots=True)
-class Files:
+class CollectionFiles:
     """What lies beside the ledger of a collection."""
 
     masked: bytes = field(repr=False)
@@ -29,7 +29,7 @@ class Files:
 
 
 @dataclass(frozen=True, slots=True)
-class Vectors:
+class DisputeVectors:
     """What an author shows in a dispute."""
 
     payload: bytes = field(repr=False)
@@ -55,7 +55,7 @@ class SeedMessage(WireMessage):
     """By partner, the seed that both have."""
     shares: tuple[tuple[NodeId, int, bytes], ...] = ()
     """Its shares of the secrets of silent authors: author, number of the secret, share."""
-    vectors: Vectors | None = None
+    vectors: DisputeVectors | None = None
     """Its own hidden update, once all authors have said what they know of their masks."""
 
     purpose = Purpose.OPENING

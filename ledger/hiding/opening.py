@@ -23,13 +23,13 @@ from .collecting import packet_of
 from .dispute import Dispute
 from .keys import EpochKeys
 from .messages import SeedMessage
-from .summed import Summed
+from .summed import CollectedSum
 
 
 class CollectionOpening:
     """What one hospital knows of the opening of one collection."""
 
-    def __init__(self, summed: Summed, keys: EpochKeys | None) -> None:
+    def __init__(self, summed: CollectedSum, keys: EpochKeys | None) -> None:
         """Begin with nothing shown.
 
         Args:

@@ -11,18 +11,18 @@ from ..format.block import Block
 from ..format.collection import Pledge, decode_pledge
 from ..format.norm import NormRule, params_of
 from ..format.open_collection import OpenCollection
-from .messages import Files
+from .messages import CollectionFiles
 
 
 @dataclass(frozen=True, slots=True)
-class Summed:
+class CollectedSum:
     """A collection, with all that everybody knows of it."""
 
     block: Block
     """Its record, for evidence."""
     collection: OpenCollection
     """What it says."""
-    files: Files
+    files: CollectionFiles
     """What lies beside it."""
     norm: NormRule
     """How norms are proven."""

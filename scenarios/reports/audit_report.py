@@ -12,7 +12,7 @@ from typing import Final
 
 from tclearn.crypto.keys.identity import natural
 from tclearn.ledger.audit import AuditReport, Judgement, Level
-from tclearn.ledger.audit.charges import Charge, FindingGroup, charges, grouped
+from tclearn.ledger.audit.charges import FindingGroup, ProvenFault, charges, grouped
 from tclearn.ledger.audit.finding import Coverage, EvidenceSource
 from tclearn.ledger.audit.subject import AuditTarget
 from tclearn.ledger.errors import StoreError
@@ -73,7 +73,7 @@ class Place:
         inside = self.subject.root / name
         return shell_word(str(inside if inside.exists() else name))
 
-    def check(self, charge: Charge) -> str:
+    def check(self, charge: ProvenFault) -> str:
         """The command that shows what a hospital did."""
         if charge.proof is EvidenceSource.WORD:
             height, replica = str(charge.heights[0]), str(charge.judged_by)

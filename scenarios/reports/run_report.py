@@ -5,7 +5,7 @@ from typing import Literal
 
 from tclearn.crypto.errors import CryptoError
 from tclearn.ledger.audit import AuditReport, Judgement
-from tclearn.ledger.audit.charges import Charge, charges
+from tclearn.ledger.audit.charges import ProvenFault, charges
 from tclearn.ledger.errors import LedgerError
 
 from ..adversaries import expanded
@@ -153,7 +153,7 @@ def _ledger(run: RunResult, replica: ReplicaBlocks | None) -> PageSection:
         "Ledger",
         "Every hospital has its own replica. To read a replica with all fields and signatures:",
         (
-            Absent("The ledger", "no replica of this run has a readable block")
+            Absent("The ledger", "its replicas are unreadable or differ in their genesis")
             if replica is None
             else blocks_table(replica),
         ),
@@ -242,7 +242,7 @@ def _invariants(run: RunResult) -> Part:
     return Table(columns, tuple(rows), key="invariants")
 
 
-def _run_facts(run: RunResult, charged: Sequence[Charge]) -> Iterator[tuple[str, str]]:
+def _run_facts(run: RunResult, charged: Sequence[ProvenFault]) -> Iterator[tuple[str, str]]:
     facts = run.facts
     names = dict.fromkeys(str(each.node) for each in charged)
     yield "convicted", ", ".join(names) or "nobody"

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from tclearn.ledger.audit.charges import Charge
+from tclearn.ledger.audit.charges import ProvenFault
 
 from ..runs.errors import ReportError
 from ..runs.results import RunResult
@@ -18,7 +18,7 @@ NAMES_MAX: Final = 4
 """More hospitals or rounds than this are counted, not named."""
 
 
-def story(run: RunResult, charged: Sequence[Charge]) -> str:
+def story(run: RunResult, charged: Sequence[ProvenFault]) -> str:
     """Tell what happened in a run; empty where it left nothing to tell."""
     sentences = [*_violated(run), *_convicted(charged), *_disturbed(run.scenario)]
     try:
@@ -48,7 +48,7 @@ def _violated(run: RunResult) -> Iterator[str]:
             yield f"{name.capitalize()} was violated: {each.reason}"
 
 
-def _convicted(charged: Sequence[Charge]) -> Iterator[str]:
+def _convicted(charged: Sequence[ProvenFault]) -> Iterator[str]:
     names = list(dict.fromkeys(str(each.node) for each in charged))
     if names:
         verb = "is" if len(names) == 1 else "are"

@@ -6,7 +6,7 @@ from typing import Final
 
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.audit.charges import Charge
+from tclearn.ledger.audit.charges import ProvenFault
 
 from ..adversaries import lying_hospitals, stopping_hospitals
 from ..scenario.faults import Crash, Poison
@@ -36,7 +36,7 @@ def trust_chart(
     scenario: Scenario,
     expanded: Scenario,
     replica: ReplicaBlocks | None,
-    charged: Sequence[Charge],
+    charged: Sequence[ProvenFault],
 ) -> Graph:
     """Draw whom the hospitals of a scenario trust.
 

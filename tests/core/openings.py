@@ -17,12 +17,17 @@ from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.format.protection import EpochRule
-from tclearn.ledger.hiding.collecting import Hidden, Place, collected, hide
+from tclearn.ledger.hiding.collecting import MaskedContribution, UpdateContext, collected, hide
 from tclearn.ledger.hiding.key_exchange import KeyExchange, agreed_keys
 from tclearn.ledger.hiding.keys import EpochKeys
-from tclearn.ledger.hiding.messages import AnswerMessage, Files, SeedMessage, Vectors
+from tclearn.ledger.hiding.messages import (
+    AnswerMessage,
+    CollectionFiles,
+    DisputeVectors,
+    SeedMessage,
+)
 from tclearn.ledger.hiding.opening import CollectionOpening
-from tclearn.ledger.hiding.summed import Summed
+from tclearn.ledger.hiding.summed import CollectedSum
 from tclearn.ledger.state import ChainState, epoch_of
 from tests.core.forge import Forge, grow, small_rule, start, values_of
 
@@ -96,17 +101,17 @@ def new_keys(
     return candidate, {node: keys for node, keys in found.items() if keys is not None}
 
 
-def hand_in(keys: EpochKeys, other: Ints | None = None) -> Hidden:
+def hand_in(keys: EpochKeys, other: Ints | None = None) -> MaskedContribution:
     """A hidden update; a cheat hides another one than it proves."""
     state = founding().state
-    place = Place(SLOT, state.head, state.model.tensors)
+    place = UpdateContext(SLOT, state.head, state.model.tensors)
     values = values_of(RULE, keys.node, place.slot) if other is None else other
     secrets = [sha256(f"{keys.node}/{number}".encode()) for number in range(2)]
     return hide(RULE, THRESHOLD, values, 90, place, keys, secrets)
 
 
 @cache
-def honestly(node: NodeId) -> Hidden:
+def honestly(node: NodeId) -> MaskedContribution:
     """What an honest member hands in."""
     return hand_in(founding().keys[node])
 
@@ -117,7 +122,7 @@ class Coalition:
     def __init__(
         self,
         authors: tuple[str, ...] = MEMBERS,
-        cheats: Mapping[NodeId, Hidden] = {},
+        cheats: Mapping[NodeId, MaskedContribution] = {},
         off_by: int = 0,
     ) -> None:
         made = founding()
@@ -139,13 +144,13 @@ class Coalition:
         self.epoch = epoch_of(self.state).said
         proofs = {node: each.proof for node, each in self.hidden.items()}
         pledges = {node: each.pledge for node, each in self.hidden.items()}
-        self.files = Files(masked, proofs, pledges)
+        self.files = CollectionFiles(masked, proofs, pledges)
 
     def opening(self, node: str) -> CollectionOpening:
         """What a member knows before anybody has shown anything."""
         assert self.state.collection is not None
         place = (self.block, self.state.collection, self.files)
-        summed = Summed(*place, RULE, epoch_of(self.state))
+        summed = CollectedSum(*place, RULE, epoch_of(self.state))
         return CollectionOpening(summed, self.keys[NodeId(node)])
 
     def seeds(self, node: str) -> SeedMessage:
@@ -174,7 +179,7 @@ class Coalition:
     def vectors(self, node: NodeId) -> SeedMessage:
         """What an author shows once all have answered."""
         hidden = self.hidden[node]
-        return SeedMessage(SLOT + 1, node, vectors=Vectors(hidden.payload, hidden.response))
+        return SeedMessage(SLOT + 1, node, vectors=DisputeVectors(hidden.payload, hidden.response))
 
     def signed(self, answer: Answer, signer: NodeId | None = None) -> AnswerMessage:
         """An answer as it is sent, signed by its node or by another."""

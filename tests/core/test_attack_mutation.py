@@ -83,6 +83,10 @@ EQUIVALENT: Mapping[str, str] = {
     " in said if each.node in suspects and"
     " self._verify(signature_check('BAD_SIGNATURE', each, known)) is None} without each.node"
     " in suspects": ("spares checking the signatures of those who contradict nothing"),
+    "ledger/audit/chains:histories: known.append(history)": "spares judging by one history twice",
+    "ledger/audit/proofs:_check_total: check_short_count(rule, short_count, content)": (
+        "no case has an adaptive bound: test_the_audit_finds_a_false_count audits one"
+    ),
     "ledger/audit/coverage:gaps: yield (_LOCKED if locked else _NO_FILES)": (
         "the cases are whole runs whose files anybody can read: tests.core.test_attack_equivocation"
         " audits a replica without its files"

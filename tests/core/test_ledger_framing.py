@@ -18,7 +18,7 @@ from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseSum
 from tclearn.ledger.format.block import Block, core_hash
 from tclearn.ledger.format.collection import OWN, CollectionCandidate, decode_pledge
 from tclearn.ledger.hiding.collecting import packet_of
-from tclearn.ledger.hiding.messages import SeedMessage, Vectors
+from tclearn.ledger.hiding.messages import DisputeVectors, SeedMessage
 from tests.core.openings import MEMBERS, SLOT, Coalition, convicts, founding
 
 VICTIM, ONE, OTHER, OUTSIDE, STRANGER = map(NodeId, ("h2", "h3", "h4", "h5", "nobody"))
@@ -208,4 +208,4 @@ def test_only_authors_have_a_say_in_a_dispute() -> None:
     with pytest.raises(Violation, match="an answer by an author"):
         dispute.hear(replace(said, answer=replace(said.answer, node=OUTSIDE)))
     with pytest.raises(Violation, match="the hidden update of an author"):
-        dispute.see(OUTSIDE, Vectors(b"", b""))
+        dispute.see(OUTSIDE, DisputeVectors(b"", b""))

@@ -20,7 +20,7 @@ from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseSum, Opening
-from tclearn.ledger.hiding.collecting import Hidden
+from tclearn.ledger.hiding.collecting import MaskedContribution
 from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage
 from tclearn.ledger.hiding.opening import CollectionOpening
 from tclearn.scenarios.coalition.sums.colluding_answers import claiming, clearing
@@ -49,7 +49,7 @@ MASKS_AND_SHARES: Sequence[tuple[bool, bool]] = ((False, False), (True, False), 
 
 
 @cache
-def cheating(node: NodeId, long: bool, false: tuple[bool, bool]) -> Hidden:
+def cheating(node: NodeId, long: bool, false: tuple[bool, bool]) -> MaskedContribution:
     """What a liar hands in: too long an update, other masks, or shares of other seeds."""
     own = founding().keys[node]
     return hand_in(lying(own, *false), np.full(RULE.length, 1000) if long else None)

@@ -20,7 +20,7 @@ from tclearn.ledger.format.norm import (
 from tclearn.ledger.format.notice import EvidenceNotice, Notice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.hiding.collecting import check_masked_sum
-from tclearn.ledger.hiding.messages import Files
+from tclearn.ledger.hiding.messages import CollectionFiles
 from tclearn.ledger.standing import check_row_counts
 from tclearn.ledger.state import ChainState, epoch_of
 
@@ -145,7 +145,7 @@ def check_proofs(
     files: Sequence[bytes],
     state: ChainState,
     verifier: Verifier,
-    collected: Files | None = None,
+    collected: CollectionFiles | None = None,
 ) -> None:
     """Check the proofs of a candidate's updates, and that its total is what was proven.
 

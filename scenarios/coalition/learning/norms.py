@@ -25,7 +25,7 @@ from tclearn.ledger.format.norm import (
     proof_context,
 )
 from tclearn.ledger.format.update_rules import AdaptiveRule, SearchRule
-from tclearn.ledger.hiding.collecting import Place
+from tclearn.ledger.hiding.collecting import UpdateContext
 
 from ...scenario.sections import ProofSection, ProtectionSection
 
@@ -148,7 +148,7 @@ def proven(
     values: NDArray[np.int64],
     author: NodeId,
     sample_count: int,
-    place: Place,
+    place: UpdateContext,
     secrets: Sequence[bytes],
     written: Callable[[NDArray[np.int64]], bytes] = encode_payload,
 ) -> Proven:

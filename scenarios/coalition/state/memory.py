@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.update import Update
-from tclearn.ledger.hiding.collecting import Hidden
+from tclearn.ledger.hiding.collecting import MaskedContribution
 from tclearn.ledger.hiding.opening import CollectionOpening
 
 
@@ -50,7 +50,7 @@ class Memory:
     """The newest training that is not signed yet."""
     training_count: int = 0
     """Trainings started."""
-    hidden: Hidden | None = None
+    hidden: MaskedContribution | None = None
     """The hospital's last masked update, for a dispute."""
     unmasking: UnmaskingProgress | None = None
     """The recovery of the last masked sum."""

@@ -13,7 +13,7 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.norm import NormRule, ProofFile, check_committed
 from tclearn.ledger.format.seal import NodeSeal
-from tclearn.ledger.hiding.collecting import Place
+from tclearn.ledger.hiding.collecting import UpdateContext
 
 from ...errors import SimulationError
 from ...runtime.payload import Cost, Effects, Work
@@ -122,9 +122,9 @@ class Aggregation(ABC):
     # For subclasses
 
     @property
-    def _place(self) -> Place:
+    def _place(self) -> UpdateContext:
         state = self._slot.state
-        return Place(self._slot.number, state.head, state.model.tensors)
+        return UpdateContext(self._slot.number, state.head, state.model.tensors)
 
     @property
     def _rule(self) -> NormRule:

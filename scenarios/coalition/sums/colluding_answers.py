@@ -19,7 +19,7 @@ from tclearn.ledger.evidence.opening import (
 )
 from tclearn.ledger.format.collection import Answer, decode_pledge
 from tclearn.ledger.format.norm import NormRule
-from tclearn.ledger.hiding.collecting import Hidden
+from tclearn.ledger.hiding.collecting import MaskedContribution
 from tclearn.ledger.hiding.keys import EpochKeys
 
 
@@ -27,7 +27,7 @@ def colluding(
     truth: Answer,
     said: Mapping[NodeId, Answer],
     allies: Sequence[NodeId],
-    own: Hidden,
+    own: MaskedContribution,
     keys: EpochKeys,
     rule: NormRule,
 ) -> Answer:
@@ -56,7 +56,9 @@ def claiming(answer: Answer, side: str, about: NodeId, value: bytes) -> Answer:
     return replace(answer, own=claims) if side == "own" else replace(answer, others=claims)
 
 
-def clearing(own: Hidden, keys: EpochKeys, answer: Answer, about: NodeId, rule: NormRule) -> bytes:
+def clearing(
+    own: MaskedContribution, keys: EpochKeys, answer: Answer, about: NodeId, rule: NormRule
+) -> bytes:
     """What a member has to say of its mask with another so that its own equation holds."""
     pledge = decode_pledge(own.pledge)
     function = author_functional(rule, answer.collection, own.entry, own.proof)

@@ -11,7 +11,12 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.update import Update
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import check_direction, direction_digest
-from tclearn.ledger.hiding.collecting import Hidden, Place, check_hidden, collected
+from tclearn.ledger.hiding.collecting import (
+    MaskedContribution,
+    UpdateContext,
+    check_hidden,
+    collected,
+)
 from tclearn.ledger.state import epoch_of, roster_of
 
 from ...errors import SimulationError
@@ -43,14 +48,14 @@ class MaskedAggregation(Aggregation):
         files = (hidden.proof, hidden.payload, hidden.pledge)
         return Contribution(None, hidden.entry, self._sign(hidden.entry), *files), cost
 
-    def hide_again(self, place: Place) -> tuple[Hidden, Cost]:
+    def hide_again(self, place: UpdateContext) -> tuple[MaskedContribution, Cost]:
         """Recompute a masked update after a crash: all of its inputs are on the disk."""
         update, training = self.train(place.slot, place.base, self._slot.model)
         self._slot.learner.origin(place.slot)  # the observer has it already
         hidden, hiding = self._hide(update, place)
         return hidden, {**training, **hiding}
 
-    def _hide(self, update: Update, place: Place) -> tuple[Hidden, Cost]:
+    def _hide(self, update: Update, place: UpdateContext) -> tuple[MaskedContribution, Cost]:
         slot, keys, length = self._slot, self._slot.mine.masks, update.delta.numel()
         if keys is None:
             raise SimulationError(f"expected {slot.node} to have the keys of the epoch")

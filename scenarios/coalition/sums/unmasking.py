@@ -9,10 +9,10 @@ from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId, natural
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import Opening, evidence_subject
-from tclearn.ledger.hiding.collecting import Place
-from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage, Vectors
+from tclearn.ledger.hiding.collecting import UpdateContext
+from tclearn.ledger.hiding.messages import AnswerMessage, DisputeVectors, SeedMessage
 from tclearn.ledger.hiding.opening import CollectionOpening
-from tclearn.ledger.hiding.summed import Summed
+from tclearn.ledger.hiding.summed import CollectedSum
 
 from ...runtime.payload import NO_COST, Cost, Effect, Effects, Post, Refused, Wait
 from ..learning.candidates import model_candidate
@@ -42,7 +42,7 @@ class Unmasking:
         if state.genesis.norm is None or state.epoch is None:
             raise Violation("BAD_COLLECTION", "a coalition that hides updates", "another")
         if memory.unmasking is None or memory.unmasking.opening.summed.collection != collection:
-            summed = Summed(block, collection, files, state.genesis.norm, state.epoch)
+            summed = CollectedSum(block, collection, files, state.genesis.norm, state.epoch)
             memory.unmasking = UnmaskingProgress(CollectionOpening(summed, slot.mine.masks))
         self._slot, self._collection = slot, collection
         self._progress, self._opening = memory.unmasking, memory.unmasking.opening
@@ -166,11 +166,11 @@ class Unmasking:
             return ()
         hidden, cost, collection = self._hidden, NO_COST, self._collection
         if hidden is None and self._slot.mine.masks is not None:
-            place = Place(collection.slot, collection.parent, collection.candidate.base)
+            place = UpdateContext(collection.slot, collection.parent, collection.candidate.base)
             hidden, cost = MaskedAggregation(self._slot).hide_again(place)
         if hidden is None or hidden.entry not in collection.candidate.updates:
             return ()
-        vectors = Vectors(hidden.payload, hidden.response)
+        vectors = DisputeVectors(hidden.payload, hidden.response)
         return self._show(SeedMessage(self._slot.number, self._slot.node, vectors=vectors), cost)
 
     def _keep(self, found: Iterable[Opening]) -> None:
