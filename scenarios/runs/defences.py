@@ -51,7 +51,7 @@ def defence_rows(
         parts.append("too few hospitals for group sums that keep updates secret")
     yield "search", "; ".join(parts)
     named = [f"{node} suspended for {_rounds(at)}" for node, at in search.suspended.items()]
-    yield "suspects", "; ".join([*named, "suspicion is not proof"]) if named else "none"
+    yield "suspects", "; ".join([*named, "suspicion is not proof"]) if named else "none suspended"
 
 
 def _rounds(numbers: Sequence[int]) -> str:

@@ -58,6 +58,8 @@ _ENCRYPTING = "tests/system/test_coalition_encrypting.py::test_"
 _OBSERVERS = "tests/system/test_observers.py::test_"
 _KEYS = "tests/core/test_ledger_epochs.py::test_"
 _EPOCHS = "tests/system/test_coalition_epochs.py::test_"
+_SEARCH = "tests/core/test_ledger_search.py::test_"
+_SEARCHING = "tests/system/test_coalition_search.py::test_"
 _FLAWS = "tests/core/test_crypto_published_flaws.py::test_"
 
 _MASKS = (
@@ -292,7 +294,7 @@ _SETS = (
     Defence(
         "a sum of fewer than a quorum",
         "ledger/candidates.py",
-        "if len(authors) < state.epoch.threshold or not",
+        "if len(authors) < needed or not",
         "if not",
         _COLLECTION + "nothing_else_is_opened",
     ),
@@ -737,8 +739,8 @@ _PUBLISHED = (
     Defence(
         "K3: all keys come from one seed",
         "crypto/channel/suites.py",
-        "expanded = hashlib.shake_256(seed)",
-        'expanded = hashlib.shake_256(b"42")',
+        "hashlib.shake_256(seed)",
+        'hashlib.shake_256(b"42")',
         _FLAWS + "k3_k4_k5_seeds_tags_and_secrets_count",
     ),
     Defence(
@@ -786,6 +788,46 @@ _PUBLISHED = (
     ),
 )
 
+_SEARCH_AND_BUDGET = (
+    Defence(
+        "a direction that is chosen after the challenges",
+        "crypto/norm_proof/transcript.py",
+        "for space in within:",
+        "for space in ():",
+        "tests/core/test_crypto_norm_proof_inequalities.py::"
+        "test_a_vector_inside_is_proven_up_to_the_boundary",
+    ),
+    Defence(
+        "a report of -1 to the adaptive bound",
+        "ledger/format/norm.py",
+        "half_space(params, last, 0)",
+        "half_space(params, 0 * last, 0)",
+        _SEARCH + "only_a_report_of_0_or_1_can_be_proven",
+    ),
+    Defence(
+        "group sums whose difference reveals an update",
+        "ledger/groups.py",
+        "if pivot is not None:",
+        "if False:",
+        _SEARCH + "the_fewest_authors_are_those_that_brute_force_finds_by_rank",
+    ),
+    Defence(
+        "a leader that adds an author to a group",
+        "ledger/candidates.py",
+        "if barred:",
+        "if False:",
+        _SEARCHING + "in_a_group_test_the_authors_are_exactly_the_group",
+    ),
+    Defence(
+        "a resumed run that forgets its privacy loss",
+        "scenarios/coalition/conclusion.py",
+        "max(member.booked_count,",
+        "max(0,",
+        "tests/system/test_coalition_budget.py::"
+        "test_no_epsilon_exceeds_the_reported_one_in_a_random_life",
+    ),
+)
+
 DEFENCES = (
     *_MASKS,
     *_SECRETS,
@@ -799,6 +841,7 @@ DEFENCES = (
     *_JOINT_KEY,
     *_PUBLISHED,
     *_DISKS,
+    *_SEARCH_AND_BUDGET,
 )
 
 

@@ -180,11 +180,17 @@ def test_a_proof_for_a_direction_of_the_poisoners_choice_is_left_out(tmp_path, m
     }
 
 
+def test_a_poisoner_that_behaves_during_the_search_stays_in_and_poisons_no_model(tmp_path):
+    done = run(tmp_path, SEARCHING, faults=[POISON | {"evades": "search"}])
+    assert (done.types[-2], len(done.outcome.rounds[-2].authors)) == ("accepted", 4)
+    assert done.verdicts["containment"] == "held"
+
+
 def test_a_small_coalition_says_that_it_has_no_groups(tmp_path):
     done = run(tmp_path, SEARCHING, faults=[NOISE])
     rows = dict(defence_rows(None, search_result(done.outcome.defences)))
     assert "too few hospitals" in rows["search"]
-    assert (rows["suspects"], done.verdicts["learning"]) == ("none", "violated")
+    assert (rows["suspects"], done.verdicts["learning"]) == ("none suspended", "violated")
 
 
 @pytest.mark.skipif(not CAMPAIGN, reason="ten masked rounds of eight hospitals")
