@@ -15,8 +15,7 @@ from tclearn.consensus.messages import Accuse, Input, Validated
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.wire import Checks, WireMessage
-from tclearn.ledger.wire import Purpose as Purpose
+from tclearn.ledger.wire import Checks, Purpose, WireMessage
 
 from .trace import Word
 

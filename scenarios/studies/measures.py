@@ -5,7 +5,9 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Any, Final, Literal
 
-from ..runtime.payload import Purpose, Work
+from tclearn.ledger.wire import Purpose
+
+from ..runtime.payload import Work
 from ..scenario.units import PPM
 
 Value = int | float | str | None

@@ -5,11 +5,12 @@ from itertools import pairwise
 from math import isfinite
 
 from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.wire import Purpose
 
 from ..coalition.learning.update_log import UpdateOutcome, UpdateRow
 from ..coalition.on_test import OnTest
 from ..coalition.outcome import Outcome, RoundRow
-from ..runtime.payload import Purpose, Work
+from ..runtime.payload import Work
 from .measures import Row, Value, stage_measure
 
 
