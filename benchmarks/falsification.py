@@ -1,70 +1,66 @@
-"""How many bugs each adversary finds in protocols that are broken on purpose, per hour of a core.
+"""Which broken protocols `tclearn explore` and `tclearn study two-thirds` catch, and how fast.
 
-    python -m benchmarks.falsification [--seconds 1] [--mutant pbft-no-commit]
-    python -m benchmarks.falsification --trace pbft-no-commit
+    python -m benchmarks.falsification [--held-out] [--mutant NAME] [--command explore]
+    python -m benchmarks.falsification --trace pbft-oldest-certificate
 
-Four hospitals of which three decide, and one liar; with one authority nobody lies. Any violation is
-the mutant's: the sound protocols bear that. Each adversary attacks each mutant for some seconds of
-processor time. A bug is an attack that shows a violation; `-` means that there was none. The last
-column is how many attacks of all adversaries in turn it takes to the first one, which `--trace`
-repeats on the mutant, event by event.
+Each command runs in a process of its own, as a user types it. A cell names the violated properties
+and the CPU seconds of the whole command. docs/falsification.md has the commands and the results.
 """
 
 import argparse
-import runpy
-import shlex
-import sys
-from pathlib import Path
-from tempfile import TemporaryDirectory
+from collections import Counter
 
-from tclearn.scenarios.scenario.load import resolved_yaml
-from tclearn.scenarios.studies.schema import ADVERSARIES
 from tests.mutants.catalogue import MUTANTS, Mutant
-from tests.mutants.hunting import hunt
+from tests.mutants.held_out import HELD_OUT
+from tests.mutants.hunting import Hunt, explore, study
 
-ATTACKS_MAX = 100_000
+COMMANDS = {"explore": explore, "study": study}
 
 
 def main() -> None:
-    """Print a table, or the trace of one violation; status 1 if a mutant is not caught."""
-    names = [each.name for each in MUTANTS]
+    """Print the table, or one counterexample; status 1 if a mutant is not caught."""
+    known = MUTANTS | HELD_OUT
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=float, default=1.0)
-    parser.add_argument("--mutant", choices=names, action="append")
-    parser.add_argument("--trace", choices=names, metavar="MUTANT")
+    parser.add_argument("--held-out", action="store_true")
+    parser.add_argument("--mutant", choices=known, action="append", metavar="NAME")
+    parser.add_argument("--command", choices=COMMANDS, action="append")
+    parser.add_argument("--trace", choices=known, metavar="NAME")
+    parser.add_argument("--seconds", help="ignored: each command has its own default limit")
     options = parser.parse_args()
     if options.trace:
-        trace(next(each for each in MUTANTS if each.name == options.trace))
+        found = explore(known[options.trace]).output["violation"]
+        if found is None:
+            raise SystemExit(f"not caught: {options.trace}")
+        print(*found["trace"], found["reason"], sep="\n")
         return
-    print("| mutant | without the rule that |", " | ".join(ADVERSARIES), "| all |")
-    print("|---|---|" + "---|" * len(ADVERSARIES) + "---|")
-    missed = []
-    for mutant in MUTANTS:
-        if options.mutant and mutant.name not in options.mutant:
-            continue
-        rates = []
-        for adversary in ADVERSARIES:
-            found = hunt(mutant, (adversary,), ATTACKS_MAX, seconds=options.seconds)
-            rates.append(f"{found.violations / found.cpu_s * 3600:,.0f}" if found.repeat else "-")
-        first = hunt(mutant, tuple(ADVERSARIES), mutant.attacks)
-        rates.append(f"{first.attacks:,}" if first.repeat else "-")
-        missed += [] if first.repeat else [mutant.name]
-        print(f"| {mutant.name} | {mutant.rule} |", " | ".join(rates), "|", flush=True)
-    if missed:
+    names = options.mutant or (HELD_OUT if options.held_out else MUTANTS)
+    if missed := table([known[name] for name in names], options.command or list(COMMANDS)):
         raise SystemExit(f"not caught: {', '.join(missed)}")
 
 
-def trace(mutant: Mutant) -> None:
-    """Repeat the first violation that the adversaries find, on the mutant, and print it."""
-    found = hunt(mutant, tuple(ADVERSARIES), mutant.attacks)
-    if found.repeat is None or found.scenario is None:
-        raise SystemExit(f"not caught: {mutant.name}")
-    command = shlex.split(found.repeat.removeprefix("python -m "))
-    with TemporaryDirectory() as folder, mutant.applied():
-        file = Path(folder, "scenario.yaml")
-        file.write_text(resolved_yaml(found.scenario), "utf-8")
-        sys.argv = [str(file) if word == "FILE" else word for word in command]
-        runpy.run_module(command[0], run_name="__main__")
+def table(mutants: list[Mutant], commands: list[str]) -> list[str]:
+    """Print a row for each mutant, and return those that no command caught."""
+    print("| mutant | broken rule |", " | ".join(f"`{each}`" for each in commands), "|")
+    print("|---|---|" + "---|" * len(commands))
+    missed = []
+    caught: Counter[str] = Counter()
+    for mutant in mutants:
+        hunts = {name: COMMANDS[name](mutant) for name in commands}
+        catching = [name for name, hunt in hunts.items() if hunt and hunt.caught]
+        caught.update(catching)
+        missed += [] if catching else [mutant.name]
+        cells = " | ".join(map(cell, hunts.values()))
+        print(f"| {mutant.name} | {mutant.rule} | {cells} |", flush=True)
+    shares = " | ".join(str(caught[name]) for name in commands)
+    print(f"| **caught** | {len(mutants) - len(missed)} of {len(mutants)} | {shares} |")
+    return missed
+
+
+def cell(hunt: Hunt | None) -> str:
+    """What a command found, and its CPU time."""
+    if hunt is None:
+        return "not covered"
+    return f"{', '.join(hunt.violated) or '**missed**'}, {hunt.cpu_s:.0f} s"
 
 
 if __name__ == "__main__":

@@ -5,6 +5,8 @@ limits      when a search stops
 findings    counterexamples and their traces
 wording     statements in words
 twins       the twins search
+schedules   the coverage-guided and the systematic search
+searches    runs them within their limits
 """
 
-__all__ = ["findings", "limits", "system", "twins"]
+__all__ = ["findings", "limits", "schedules", "searches", "system", "twins"]

@@ -1,19 +1,25 @@
 """An exploration, or one of its cases, as text and JSON."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
+from decimal import Decimal
 from typing import Any
 
 from ..agreement.properties import Property, Violation
-from ..exploration.findings import Found
-from ..exploration.twins.case import Case
+from ..exploration.findings import Found, Trace
+from ..exploration.schedules import witness
+from ..exploration.schedules.execution import Testbed
+from ..exploration.schedules.schedule import Schedule, parse_schedule
+from ..exploration.searches import Exploration
+from ..exploration.twins.case import Case, parse_case
 from ..exploration.twins.configurations import Pace
 from ..exploration.twins.lockstep import Lockstep
-from ..exploration.twins.search import CaseCount, Report
-from ..exploration.twins.space import Bounds
+from ..exploration.twins.search import CaseCount
+from ..exploration.twins.space import Bounds, Space
 from ..exploration.twins.trace import trace
 from ..scenario.permission import code_is_allowed
 from ..scenario.scenario import Scenario
+from ..studies.bounds.quorums import quorums_of
 from ..text.parts import Facts, Output, Part, expectation, good, unsure
 from ..text.shell import command_line
 from ..text.words import plural
@@ -24,7 +30,7 @@ class ExplorationView:
     """Shows the results of exploring one system."""
 
     scenario: Scenario
-    lockstep: Lockstep
+    testbed: Testbed
     pace: Pace
     termination: bool
     """Whether a run without a decision is a violation."""
@@ -32,55 +38,53 @@ class ExplorationView:
     """The scenario as the user named it."""
     overrides: Sequence[str]
 
-    def search(self, bounds: Bounds, report: Report, stopped_by: int | None) -> Output:
-        """Show how much was explored, and the violation if one was found."""
-        coverage, spent = report.coverage, report.coverage.seconds
-        ending = "exhausted" if coverage.explored == coverage.size else "sampled"
-        if report.found is not None:
-            ending, result = "violated", self._violation(report.found)
+    def search(
+        self,
+        done: Exploration,
+        faulty: int,
+        bounds: Bounds | None,
+        cpu_s: float,
+        stopped_by: int | None,
+    ) -> Output:
+        """Show what each search covered, and the violation if one was found."""
+        if done.found is not None:
+            ending, result = "violated", self._violation(done.found)
         elif stopped_by is not None:
             ending = "interrupted"
             result = Output([(unsure(ending), ": nothing violated so far")], None, 128 + stopped_by)
-        elif not coverage.explored:
-            reason = ": the limit was reached before the first case"
-            result = Output([(unsure("undecided"), reason)], None, 3)
         else:
-            held = ["agreement", "validity", "consistency", *["termination"] * self.termination]
-            result = Output([(good("nothing found"), f": {', '.join(held)} held in all of them")])
+            ending = "exhausted" if done.complete else "sampled"
+            result = self._nothing_found(done, faulty)
+        twins = done.twins or CaseCount(Space(self.testbed.system, bounds).size if bounds else 0)
         data = {
             "scenario": self.scenario.name,
             "protocol": self.scenario.protocol.name,
-            "hospitals": list(self.lockstep.system.hospitals),
+            "hospitals": list(self.testbed.hospitals),
             "seed": self.scenario.seed,
-            "bounds": {
-                "faulty": bounds.faulty,
-                "rounds": bounds.cuts,
-                "span": bounds.span,
-                "last": bounds.rounds_of_last,
-                "values": bounds.values,
-                "mutations": bounds.mutations,
-                "symmetry": bounds.symmetry,
-                "cut_messages": "lost" if self.pace.loses else "wait",
-                "free_values": self.pace.free,
-                "patience": self.pace.patience,
-            },
+            "bounds": {"faulty": faulty, **(self._twins_bounds(bounds) if bounds else {})},
             "status": ending,
             "cases": {
-                "space": coverage.size,
-                "explored": coverage.explored,
-                "undecided": coverage.undecided,
+                "space": twins.size,
+                "explored": twins.explored,
+                "undecided": twins.undecided,
             },
+            "guided": done.guided and asdict(done.guided),
+            "systematic": done.systematic and asdict(done.systematic),
             "speed": {
-                "cpu_seconds": round(spent, 3),
-                "cases_per_second": round(coverage.explored / spent) if spent else None,
+                "cpu_seconds": round(cpu_s, 3),
+                "cases_per_second": round(twins.explored / twins.seconds)
+                if twins.seconds
+                else None,
             },
             "violation": result.data,
         }
-        return Output([*self._covered(coverage, bounds), *result.parts], data, result.status)
+        return Output([*self._covered(done, faulty, bounds), *result.parts], data, result.status)
 
-    def case(self, case: Case) -> Output:
-        """Show the trace of one case."""
-        played = trace(self.lockstep, case, live=self.termination)
+    def case(self, text: str) -> Output:
+        """Show the trace of the case with this id."""
+        count, led = len(self.testbed.hospitals), self.testbed.system.led
+        case = parse_schedule(text, count) if text[:1] == "s" else parse_case(text, count, led=led)
+        played = self._trace(case)
         violation = played.violation
         data = {
             "scenario": self.scenario.name,
@@ -94,7 +98,7 @@ class ExplorationView:
         lines = [f"case {case}", *played.lines, *played.conclusion()]
         return Output(lines, data) if violation is None else self._judged(lines, data, violation)
 
-    def command(self, case: Case | str) -> str:
+    def command(self, case: Case | Schedule | str) -> str:
         """Return the command that runs exactly this case."""
         words = ["tclearn", "explore", self.source, "--case", str(case)]
         if self.pace.loses:
@@ -109,11 +113,8 @@ class ExplorationView:
             words += ["--set", override]
         return command_line([*words, "--allow-code"] if code_is_allowed() else words)
 
-    def _violation(self, found: Found[Case]) -> Output:
-        played, repeat = (
-            trace(self.lockstep, found.case, live=self.termination),
-            self.command(found.case),
-        )
+    def _violation(self, found: Found[Case | Schedule]) -> Output:
+        played, repeat = self._trace(found.case), self.command(found.case)
         data = _as_json(self.scenario, found.violation) | {
             "case": str(found.case),
             "first_case": str(found.first),
@@ -122,25 +123,88 @@ class ExplorationView:
             "repeat": repeat,
         }
         lines = ["", *played.lines, *played.conclusion(), ""]
-        facts = Facts([("case", f"{found.case}, minimised from {found.first}"), ("repeat", repeat)])
-        return self._judged([*lines, facts], data, found.violation)
+        rows = [("repeat", repeat)]
+        if isinstance(found.case, Case):  # the id of a schedule is too long to print twice
+            rows.insert(0, ("case", f"{found.case}, minimised from {found.first}"))
+        return self._judged([*lines, Facts(rows)], data, found.violation)
 
     def _judged(self, parts: Sequence[Part], data: object, violation: Violation) -> Output:
         met = _expected(self.scenario, violation)
         reason = f": the scenario says {violation.property.value}: violated" if met else ""
         return Output([*parts, (expectation(met), reason)], data, 0 if met else 1)
 
-    def _covered(self, coverage: CaseCount, bounds: Bounds) -> Iterator[str]:
-        twins = "nobody twinned" if not bounds.faulty else f"up to {bounds.faulty} twinned"
-        rate = coverage.explored / coverage.seconds if coverage.seconds else 0
-        yield (
-            f"{coverage.explored:,} of {coverage.size:,} cases: "
-            f"{len(self.lockstep.system.hospitals)} hospitals, {twins}, "
-            f"{plural(bounds.cuts, 'cut')} of {plural(bounds.span, 'round')}"
-            f"{'' if bounds.last is None else f' (the last of {bounds.last})'}, "
-            f"{plural(bounds.values, 'value')}"
+    def _trace(self, case: Case | Schedule) -> Trace:
+        if isinstance(case, Schedule):
+            return witness.trace(self.testbed, case)
+        return trace(Lockstep(self.testbed.system, self.pace), case, live=self.termination)
+
+    def _nothing_found(self, done: Exploration, faulty: int) -> Output:
+        parts: list[Part]
+        held = ", ".join(self._checked(done))
+        if done.complete:
+            parts = [(good("nothing found"), f": {held} held in all of them")]
+        elif done.tried:
+            parts = [(unsure("undecided"), f": nothing found in this sample; checked {held}")]
+        else:
+            parts = [(unsure("undecided"), ": the limit was reached before the first case")]
+        splitting = quorums_of(self.scenario).fewest_splitting
+        if splitting is None or faulty < splitting:
+            return Output(parts, None, 0 if done.complete else 3)
+        warning = (
+            f": by the quorum sets, {plural(splitting, 'liar')} can split the others; "
+            "try '--search guided' with a higher --limit, or '--free'"
         )
-        yield f"{coverage.undecided:,} undecided; {rate:,.0f} cases per CPU second"
+        return Output([*parts, (unsure("not safe"), warning)], None, 3)
+
+    def _checked(self, done: Exploration) -> Iterator[str]:
+        """The properties that were checked in every case."""
+        unblocked = done.systematic is None and not (done.guided and done.guided.blocked)
+        yield from ("agreement", *["validity"] * unblocked, "consistency")
+        if unblocked and (self.termination if done.twins else self.testbed.live):
+            yield "termination"
+
+    def _twins_bounds(self, bounds: Bounds) -> dict[str, Any]:
+        return {
+            "rounds": bounds.cuts,
+            "span": bounds.span,
+            "last": bounds.rounds_of_last,
+            "values": bounds.values,
+            "mutations": bounds.mutations,
+            "symmetry": bounds.symmetry,
+            "cut_messages": "lost" if self.pace.loses else "wait",
+            "free_values": self.pace.free,
+            "patience": self.pace.patience,
+        }
+
+    def _covered(self, done: Exploration, faulty: int, bounds: Bounds | None) -> Iterator[str]:
+        hospitals = plural(len(self.testbed.hospitals), "hospital")
+        if (runs := done.guided) is not None:
+            yield f"{plural(runs.runs, 'guided run')}: {hospitals}, {plural(faulty, 'liar')}"
+            yield (
+                f"  {runs.distinct:,} distinct, {runs.later_rounds:,} beyond the first view or "
+                f"ballot, {runs.undecided:,} without a decision"
+            )
+            yield (
+                f"  {runs.states:,} states and {runs.transitions:,} transitions; {runs.novel:,} "
+                f"runs reached new ones, most recently run {runs.last_novel:,}"
+            )
+        if (steps := done.systematic) is not None:
+            cases = f"all {Decimal(steps.cases):.3g}" if steps.complete else "some of the"
+            depth = plural(
+                steps.views, "ballot" if self.scenario.protocol.name == "scp" else "view"
+            )
+            yield f"{cases} lockstep cases: {hospitals}, {plural(faulty, 'liar')}, {depth}"
+            yield f"  {steps.steps_done} of {steps.steps} steps, {steps.states:,} states"
+        if (twins := done.twins) is not None and bounds is not None:
+            twinned = f"up to {faulty} twinned" if faulty else "nobody twinned"
+            yield (
+                f"{twins.explored:,} of {twins.size:,} cases: {hospitals}, {twinned}, "
+                f"{plural(bounds.cuts, 'cut')} of {plural(bounds.span, 'round')}"
+                f"{'' if bounds.last is None else f' (the last of {bounds.last})'}, "
+                f"{plural(bounds.values, 'value')}"
+            )
+            share = f"{100 * twins.explored / twins.size:.3g} %"
+            yield f"  {share} of the cases; {twins.undecided:,} left a hospital without a decision"
 
 
 def _expected(scenario: Scenario, violation: Violation) -> bool:

@@ -1,5 +1,8 @@
-"""Agreements that are broken on purpose: what a study has to notice.
+"""Code that is broken on purpose, to show that searches and tests notice.
 
-catalogue    each mutant by its name: which function it replaces, and by what
-hunting      one mutant against one adversary or all: bugs, attacks, processor time
+catalogue    protocols without one of their rules
+held_out     ten more, to which the searches were not tuned
+program      the command `tclearn` with one of them
+hunting      runs that command and reads its findings
+defences     the protections of updates, each with the test that fails without it
 """

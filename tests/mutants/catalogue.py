@@ -1,247 +1,283 @@
-"""Each mutant replaces one named function of a protocol by one that leaves a rule out."""
+"""Protocols that are broken on purpose: each mutant edits the source of one rule.
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+The sections are those that the code cites: Castro and Liskov (OSDI 1999) for PBFT, Mazières (2015)
+for SCP. docs/falsification.md has the results, and the rules that have no mutant.
+"""
+
+import inspect
+import textwrap
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
-from importlib import import_module
-from typing import Any
+from types import CodeType
 
-from tclearn.consensus.messages import Broadcast, Externalize, Justified, Output, Record
+from tclearn.consensus.judging import JudgingNode
 from tclearn.consensus.protocols.authority import AuthorityNode
 from tclearn.consensus.protocols.majority import MajorityNode
+from tclearn.consensus.protocols.pbft import grounds, rules
+from tclearn.consensus.protocols.pbft.log import Log
 from tclearn.consensus.protocols.pbft.node import PbftNode
-from tclearn.consensus.protocols.pbft.timeouts import stop_timer
-from tclearn.consensus.statements import ViewCommit, Vote
+from tclearn.consensus.protocols.scp.balloting import Balloting
+from tclearn.consensus.protocols.scp.nomination import Nomination
+from tclearn.consensus.protocols.scp.voting import Tally
+
+
+@contextmanager
+def edited(function, old, new):
+    """Replace some source of a function, for every caller in this process."""
+    source = inspect.getsource(function)
+    assert source.count(old) == 1, f"expected {old!r} once in {function.__qualname__}"
+    module = compile(textwrap.dedent(source.replace(old, new)), "<mutant>", "exec")
+    before = function.__code__
+    (function.__code__,) = (each for each in module.co_consts if isinstance(each, CodeType))
+    try:
+        yield
+    finally:
+        function.__code__ = before
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """One broken variant."""
-
     name: str
-    protocol: str
     rule: str
-    """What it leaves out."""
-    target: str
-    """The function it replaces: `module:name` or `module:Class.name`."""
-    broken: Callable[..., Any]
-    attacks: int = 120
-    """Within how many the portfolio finds it."""
+    """The rule that it breaks."""
+    edits: tuple
+    """The arguments of `edited`."""
+    hospitals: int = 4
+    """The size at which the rule first matters."""
+    faulty: int | None = None
+    """The number of liars, if not the default of `tclearn explore`."""
+
+    @property
+    def protocol(self):
+        """The protocol under which it is tried."""
+        return self.name.partition("-")[0].replace("judging", "pbft")
 
     @contextmanager
-    def applied(self) -> Iterator[None]:
-        """Break the protocol for a while; the function must be there."""
-        module, _, path = self.target.partition(":")
-        *owners, name = path.split(".")
-        owner: Any = import_module(module)
-        for each in owners:
-            owner = getattr(owner, each)
-        before = vars(owner)[name]
-        setattr(owner, name, self.broken)
-        try:
+    def applied(self):
+        with ExitStack() as stack:
+            for edit in self.edits:
+                stack.enter_context(edited(*edit))
             yield
-        finally:
-            setattr(owner, name, before)
 
 
-# PBFT
-
-_change_view = PbftNode._change_view
-
-
-def decides_when_prepared(self: PbftNode, log: Any) -> tuple[Output, ...]:
-    value = log.accepted.get(log.view)
-    done = value is None or log.changing or log.decided is not None
-    if done or not self._proven(log, (log.view, value)):
-        return ()
-    commit = ViewCommit(log.slot, log.view, value)
-    log.say(self._node, self._bit, commit)
-    log.decided = (log.view, value)
-    said = (Record(commit), Broadcast(commit))
-    return (*said, *stop_timer(log), Externalize(log.slot, value))
+def mutant(name, rule, *edits, **size):
+    return Mutant(name, rule, edits, **size)
 
 
-def forgets_what_was_prepared(self: PbftNode, log: Any, view: int) -> tuple[Output, ...]:
-    log.prepared = None
-    return _change_view(self, log, view)
-
-
-def decides_by_a_blocking_set(
-    self: PbftNode, log: Any, key: Any, voters: int
-) -> tuple[Output, ...]:
-    if log.decided is not None or not self._trust.blocks(self._node, voters):
-        return ()
-    log.decided = key
-    return (*stop_timer(log), Externalize(log.slot, key[1]))
-
-
-# A counted vote
-
-
-def votes_for_every_value(self: MajorityNode, slot: Any, event: Justified) -> tuple[Output, ...]:
-    vote = Vote(slot.slot, event.value)
-    return (Record(vote), Broadcast(vote), *self._count(slot, self._node, vote))
-
-
-def is_convinced_by_a_blocking_set(
-    self: MajorityNode, slot: Any, voter: Any, vote: Vote
-) -> tuple[Output, ...]:
-    slot.votes.setdefault(voter, vote)
-    voters = slot.voters.get(vote.value, 0) | self._trust.bits[voter]
-    slot.voters[vote.value] = voters
-    if slot.decided is not None or not self._trust.blocks(self._node, voters):
-        return ()
-    slot.decided = vote.value
-    return (Externalize(slot.slot, vote.value),)
-
-
-def counts_votes_for_anything(
-    self: MajorityNode, slot: Any, voter: Any, vote: Vote
-) -> tuple[Output, ...]:
-    slot.votes.setdefault(voter, vote)
-    voters = slot.voters.get(vote.value, 0) | self._trust.bits[voter]
-    slot.voters[vote.value] = voters
-    everybody = 0
-    for each in slot.voters.values():
-        everybody |= each
-    if slot.decided is not None or not self._trust.convinces(self._node, everybody):
-        return ()
-    slot.decided = vote.value
-    return (Externalize(slot.slot, vote.value),)
-
-
-# One authority
-
-
-def decides_without_the_authority(self: AuthorityNode, event: Any, /) -> tuple[Output, ...]:
-    if isinstance(event, Justified) and not self._certifies:
-        slot = self._count._open
-        if slot is None or slot.decided is not None:
-            return ()
-        slot.decided = event.value
-        return (Externalize(event.slot, event.value),)
-    return self._count.step(event)
-
-
-def certifies_again(self: AuthorityNode, event: Any, /) -> tuple[Output, ...]:
-    slot = self._count._open
-    if isinstance(event, Justified) and self._certifies and slot is not None:
-        return votes_for_every_value(self._count, slot, event)
-    return () if isinstance(event, Justified) else self._count.step(event)
-
-
-# SCP
-
-
-def accepts_from_anybody(self: Any, members: int) -> bool:
-    return bool(members) or self._no(1)
-
-
-def is_convinced_by_those_who_can_stop_it(self: Any, members: int) -> bool:
-    return bool(self.blocks(members))
-
-
-_PBFT = "tclearn.consensus.protocols.pbft.node:PbftNode."
-_MAJORITY = "tclearn.consensus.protocols.majority:MajorityNode."
-_AUTHORITY = "tclearn.consensus.protocols.authority:AuthorityNode."
-_TALLY = "tclearn.consensus.protocols.scp.voting:Tally."
-_BALLOTING = "tclearn.consensus.protocols.scp.balloting:Balloting."
-
-MUTANTS = (
-    Mutant(
-        "pbft-no-commit", "pbft", "the commit phase", _PBFT + "_commit", decides_when_prepared, 1000
+PBFT = (
+    mutant(
+        "pbft-any-primary",
+        "4.2: only the primary proposes",
+        (PbftNode._receive_proposal, "sender != primary", "False"),
     ),
-    Mutant(
-        "pbft-forgets",
-        "pbft",
-        "a view change shows what was prepared",
-        _PBFT + "_change_view",
-        forgets_what_was_prepared,
+    mutant(
+        "pbft-second-proposal",
+        "4.2: a backup accepts one proposal in a view",
+        (PbftNode._receive_proposal, "proposal.view not in log.accepted", "True"),
     ),
-    Mutant(
-        "pbft-unprepared",
-        "pbft",
-        "a commit needs a quorum of prepares",
-        _PBFT + "_proven",
-        lambda _self, _log, _key: True,
+    mutant(
+        "pbft-unjustified",
+        "4.2: a backup prepares only a valid request",
+        (PbftNode._prepare, "value not in log.justified", "False"),
     ),
-    Mutant(
+    mutant(
+        "pbft-few-prepares",
+        "4.2: prepared takes 2f + 1 votes",
+        (PbftNode._proven, "convinces", "blocks"),
+    ),
+    mutant(
+        "pbft-no-commit",
+        "4.2: a commit phase follows prepared",
+        (PbftNode._commit, "value), voters)", "value), log.prepares.voters[log.view, value])"),
+    ),
+    mutant(
         "pbft-few-commits",
-        "pbft",
-        "a decision needs a quorum of commits",
-        _PBFT + "_decide",
-        decides_by_a_blocking_set,
-        1000,
+        "4.2: a decision takes 2f + 1 commits",
+        (PbftNode._decide, "convinces", "blocks"),
     ),
-    Mutant(
+    mutant(
+        "pbft-no-timeout",
+        "4.4: a timeout starts a view change",
+        (PbftNode._expired, "self._change_view(log, log.view + 1)", "()"),
+    ),
+    mutant(
+        "pbft-returns",
+        "4.4: a replica never returns to a view that it left",
+        (PbftNode._receive_proposal, "log.view == 0 and not log.changing", "True"),
+    ),
+    mutant(
+        "pbft-forgets",
+        "4.4: a view change shows what was prepared",
+        (PbftNode._change_view, "log.prepared or (None, None)", "None, None"),
+    ),
+    mutant(
+        "pbft-unproven-claim",
+        "4.4: a claim to have prepared needs its certificate",
+        (grounds.counted_changes, "is_proven(claim)", "True"),
+    ),
+    mutant(
+        "pbft-same-primary",
+        "4.4: the primary changes with the view",
+        (Log.primary_of, "self.slot + view", "self.slot"),
+    ),
+    mutant(
+        "pbft-few-changes",
+        "4.4: a new view rests on 2f + 1 view changes",
+        (PbftNode._receive_proposal, "_trust.convinces", "_trust.blocks"),
+    ),
+    mutant(
+        "pbft-oldest-certificate",
+        "4.4: a new view carries the newest certificate",
+        (rules.last_prepared, "max(", "min("),
+        (rules.carries, "claim >= forced", "claim <= forced"),
+    ),
+    mutant(
         "pbft-any-new-view",
-        "pbft",
-        "a new view carries what was prepared",
-        "tclearn.consensus.protocols.pbft.node:carries",
-        lambda _value, _changes: True,
-    ),
-    Mutant(
-        "majority-votes-again",
-        "majority",
-        "one vote a slot",
-        _MAJORITY + "_justified",
-        votes_for_every_value,
-    ),
-    Mutant(
-        "majority-few-votes",
-        "majority",
-        "a decision needs a quorum",
-        _MAJORITY + "_count",
-        is_convinced_by_a_blocking_set,
-    ),
-    Mutant(
-        "majority-any-value",
-        "majority",
-        "the votes of a quorum are equal",
-        _MAJORITY + "_count",
-        counts_votes_for_anything,
-    ),
-    Mutant(
-        "authority-unasked",
-        "authority",
-        "the authority decides",
-        _AUTHORITY + "step",
-        decides_without_the_authority,
-    ),
-    Mutant(
-        "authority-again",
-        "authority",
-        "the authority votes once",
-        _AUTHORITY + "step",
-        certifies_again,
-    ),
-    Mutant(
-        "scp-accepts-one",
-        "scp",
-        "a blocking set is needed to accept",
-        _TALLY + "blocks",
-        accepts_from_anybody,
-    ),
-    Mutant(
-        "scp-half-a-quorum",
-        "scp",
-        "a quorum is needed to vote and to confirm",
-        _TALLY + "convinces",
-        is_convinced_by_those_who_can_stop_it,
-    ),
-    Mutant(
-        "scp-unconfirmed",
-        "scp",
-        "a vote to commit needs a ballot that is confirmed prepared",
-        _BALLOTING + "_is_prepared",
-        lambda _self, _ballot: True,
-    ),
-    Mutant(
-        "scp-accepts-all",
-        "scp",
-        "a ballot is accepted as prepared by a quorum or a blocking set",
-        _BALLOTING + "_may_accept",
-        lambda _self, _ballot: True,
+        "4.4: a backup checks the value of a new view",
+        (PbftNode._open_view, "carried is None", "False"),
     ),
 )
-"""Each is caught: `tests/system/test_mutants.py`, `python -m benchmarks.falsification`."""
+
+SCP = (
+    mutant(
+        "scp-accepts-from-one",
+        "5: accepting from others takes a v-blocking set",
+        (Tally.accepts, "self.blocks(accepting)", "bool(accepting)"),
+    ),
+    mutant(
+        "scp-ignores-blocking",
+        "5: a node accepts what a v-blocking set accepts",
+        (Tally.accepts, "self.blocks(accepting) or ", ""),
+    ),
+    mutant(
+        "scp-few-votes",
+        "5: accepting by votes takes a quorum",
+        (Tally.accepts, "self.convinces", "self.blocks"),
+    ),
+    mutant(
+        "scp-few-confirm",
+        "5: confirming takes a quorum",
+        (Tally.ratifies, "self.convinces", "self.blocks"),
+    ),
+    mutant(
+        "scp-nominates-anything",
+        "6.1: a node nominates only valid values",
+        (Nomination._follow, "leader.votes if value in self._justified", "leader.votes"),
+    ),
+    mutant(
+        "scp-one-leader",
+        "6.1: each round of nomination adds a leader",
+        (Nomination.expire, "self._next_round()", "()"),
+    ),
+    mutant(
+        "scp-keeps-commit",
+        "step 1: an accepted abort ends the vote to commit",
+        (Balloting._reset_commit, "self.c = None", "pass"),
+    ),
+    mutant(
+        "scp-forgets-high",
+        "step 2: later ballots take the value of h",
+        (Balloting._set_high, "self.z = high.value", "pass"),
+    ),
+    mutant(
+        "scp-commits-aborted",
+        "step 3: no vote to commit a ballot below b",
+        (Balloting._may_commit, "self.b <= ballot", "True"),
+    ),
+    mutant(
+        "scp-commits-unconfirmed",
+        "step 3: a vote to commit needs a confirmed ballot",
+        (
+            Balloting._is_prepared,
+            "self.tally.ratifies(lambda said: said.prepared(ballot))",
+            "self._may_accept(ballot)",
+        ),
+    ),
+    mutant(
+        "scp-accepts-any-commit",
+        "step 4: a commit is accepted by federated voting",
+        (Balloting._accept_commit, "said.commits(value, low, high)", "said.value == value"),
+    ),
+    mutant(
+        "scp-confirm-any-prepared",
+        "step 5: in CONFIRM, p stays compatible with c",
+        (Balloting._may_raise_p, "covers(ballot, self.p)", "True"),
+        hospitals=5,
+        faulty=2,
+    ),
+    mutant(
+        "scp-fixed-range",
+        "step 6: in CONFIRM, h rises with accepted commits",
+        (Balloting._accept_commit, "value != self.h.value", "True"),
+    ),
+    mutant(
+        "scp-never-externalizes",
+        "step 7: a confirmed commit is externalized",
+        (Balloting._confirm_commit, "if found:", "if False:"),
+    ),
+    mutant(
+        "scp-ballot-below-high",
+        "step 8: b rises to h",
+        (Balloting._set_high, "self._raise_to(high) or ", ""),
+    ),
+    mutant(
+        "scp-no-timeout",
+        "6.2: a timeout starts the next ballot",
+        (Balloting.expire, "self._bump(self.b.counter + 1)", "pass"),
+    ),
+)
+
+OTHERS = (
+    mutant(
+        "majority-votes-again",
+        "one vote in a slot",
+        (MajorityNode._justified, " or self._node in slot.votes", ""),
+    ),
+    mutant(
+        "majority-few-votes",
+        "a decision takes a quorum",
+        (MajorityNode._count, "_trust.convinces", "_trust.blocks"),
+    ),
+    mutant(
+        "majority-any-value",
+        "the votes of a quorum are equal",
+        (
+            MajorityNode._count,
+            "self._node, voters)",
+            "self._node, self._trust.members(slot.votes))",
+        ),
+    ),
+    mutant(
+        "authority-unasked",
+        "only the authority's vote decides",
+        (AuthorityNode.step, "not self._certifies", "False"),
+        (MajorityNode._count, "self._trust.convinces(self._node, voters)", "voters"),
+        faulty=0,
+    ),
+    mutant(
+        "judging-few-accept",
+        "acceptance takes a quorum of verdicts",
+        (JudgingNode._suffice, "_trust.convinces", "_trust.blocks"),
+    ),
+    mutant(
+        "judging-one-rejects",
+        "rejection takes a blocking set of verdicts",
+        (
+            JudgingNode._suffice,
+            "test(self._node, judges)",
+            "test(self._node, judges) if accept else bool(judges)",
+        ),
+    ),
+    mutant(
+        "judging-any-proposer",
+        "only the leader proposes a candidate",
+        (JudgingNode._receive_proposal, "sender != slot.leader", "False"),
+    ),
+    mutant(
+        "judging-no-deadline",
+        "a slot without a candidate ends at a deadline",
+        (JudgingNode._expired, "slot.proposals or self._node in slot.verdicts", "True"),
+    ),
+)
+
+MUTANTS = {each.name: each for each in (*PBFT, *SCP, *OTHERS)}

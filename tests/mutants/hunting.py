@@ -1,68 +1,81 @@
-"""One mutant against adversaries: how many attacks it takes, and how much processor time."""
+"""Runs a command on a mutant as a user types it, and reads what it found."""
 
-import time
+import json
+import os
+import resource
+import subprocess
+import sys
 from dataclasses import dataclass
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.studies.cell import Task
-from tclearn.scenarios.studies.measures import SAFETY
-from tclearn.scenarios.studies.portfolio.attacks import Portfolio
 from tests.mutants.catalogue import Mutant
+from tests.places import ROOT
+
+CPU_SECONDS_MAX = 120
+"""A finding that takes longer does not count."""
 
 
 @dataclass(frozen=True)
 class Hunt:
-    """What came of some attacks."""
-
-    attacks: int
-    violations: int
+    violated: tuple[str, ...]
+    """The properties that failed within the fault bound."""
     cpu_s: float
-    repeat: str | None = None
-    """The command that repeats the first violation."""
-    scenario: Scenario | None = None
-    """The FILE that it may speak of."""
+    """Of the whole command, with its start and its workers."""
+    output: dict
+
+    @property
+    def caught(self) -> bool:
+        return bool(self.violated) and self.cpu_s <= CPU_SECONDS_MAX
 
 
-def task(protocol: str, adversaries: tuple[str, ...], faulty: int, seed: int = 42) -> Task:
-    """Four hospitals, two thirds of whom decide: one liar is below the bound."""
-    said = {
-        "scenario": "hunt",
-        "hospitals": 4,
-        "rounds": 1,
-        "time_limit": "1 min",
-        "protocol": {"name": protocol, "rule": "two-thirds"},
-    }
-    if protocol == "authority":
-        said["protocol"] = {"name": protocol, "authority": "hospital-1"}
-    scenario = Scenario.model_validate(said)
-    return Task("protocol", scenario, seed, faulty=faulty, adversaries=adversaries)
+def explore(mutant: Mutant, *, sound: bool = False) -> Hunt:
+    """`tclearn explore`; `sound` runs the same command without the mutant's edits."""
+    faulty = () if mutant.faulty is None else ("--faulty", str(mutant.faulty))
+    output, cpu_s = _run(mutant, sound, "explore", "small.yaml", *faulty)
+    found = output["violation"]
+    return Hunt((found["property"],) if found else (), cpu_s, output)
 
 
-def hunt(
-    mutant: Mutant, adversaries: tuple[str, ...], budget: int, *, seconds: float | None = None
-) -> Hunt:
-    """Attack a mutant with as many liars as the protocol bears: any violation is the mutant's.
+def study(mutant: Mutant, *, sound: bool = False) -> Hunt | None:
+    """`tclearn study two-thirds` for one size; None for the authority, which it does not cover."""
+    if mutant.protocol == "authority":
+        return None
+    size, name = f"sweep.hospitals=[{mutant.hospitals}]", f"sweep.protocol.name=[{mutant.protocol}]"
+    words = ("study", "two-thirds", "--set", size, "--set", name, "--workers", "1")
+    output, cpu_s = _run(mutant, sound, *words)
+    violated = {each["of"] for each in output["thresholds"] if _breaks_early(each)}
+    for each in output["expectations"]:
+        if not each["met"] and each["expects"].endswith("within the fault bound"):
+            violated.add(each["expects"].split()[0])
+    return Hunt(tuple(sorted(violated)), cpu_s, output)
 
-    Args:
-        mutant: The mutant.
-        adversaries: Who attacks, in turn.
-        budget: The most attacks.
-        seconds: Of processor time; without them it ends at the first violation.
-    """
-    faulty = 0 if mutant.protocol == "authority" else 1
-    began, found, number = time.process_time(), 0, 0
-    repeat: str | None = None
-    scenario: Scenario | None = None
-    with mutant.applied():
-        portfolio = Portfolio(task(mutant.protocol, adversaries, faulty))
-        for number in range(1, budget + 1):
-            row = portfolio.row(number - 1)
-            if "violated" in {row[of] for of in SAFETY if of in row}:
-                found += 1
-                if repeat is None:
-                    repeat = portfolio.repeat(number - 1)
-                    scenario, _ = portfolio.scenario(number - 1)
-            spent = time.process_time() - began
-            if spent >= seconds if seconds is not None else found:
-                break
-    return Hunt(number, found, time.process_time() - began, repeat, scenario)
+
+def _breaks_early(threshold):
+    broken, expected = threshold["interval"][1], threshold["theory_interval"][1]
+    return broken is not None and (expected is None or broken < expected)
+
+
+def _run(mutant, sound, *words):
+    authority = ", authority: hospital-1" if mutant.protocol == "authority" else ""
+    protocol = f"protocol: {{name: {mutant.protocol}{authority}}}"
+    path = os.pathsep.join(filter(None, (os.environ.get("PYTHONPATH"), str(ROOT))))
+    before = _children_cpu_s()
+    with TemporaryDirectory() as folder:
+        scenario = f"scenario: small\nhospitals: {mutant.hospitals}\n{protocol}\n"
+        Path(folder, "small.yaml").write_text(scenario)
+        done = subprocess.run(
+            [sys.executable, "-m", "tests.mutants.program", *words, "--json"],
+            cwd=folder,
+            env=os.environ | {"PYTHONPATH": path, "TCLEARN_MUTANT": "" if sound else mutant.name},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+    assert done.returncode in (0, 1, 3), done.stderr
+    return json.loads(done.stdout), _children_cpu_s() - before
+
+
+def _children_cpu_s():
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime

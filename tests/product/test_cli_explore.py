@@ -58,9 +58,37 @@ def test_a_sample_says_how_much_it_is_and_is_drawn_alike(tmp_path: Path) -> None
     (tmp_path / "small.yaml").write_text(SMALL)
     words = ("explore", "small.yaml", "--span", "1", "--rounds", "4", "--limit", "20")
     done = tclearn(*words, cwd=tmp_path)
-    assert done.returncode == 0
+    assert done.returncode == 3
     assert done.stdout.startswith("20 of 5,406,720 cases: 4 hospitals, up to 1 twinned")
-    assert "nothing found: agreement, validity, consistency held in all" in done.stdout
+    assert "0.00037 % of the cases" in done.stdout
+    assert "undecided: nothing found in this sample; checked agreement" in done.stdout
+
+
+def test_two_liars_of_six_split_quorums_of_four(tmp_path: Path) -> None:
+    (tmp_path / "six.yaml").write_text(SMALL.replace("4", "6").replace("pbft", "pbft, quorum: 4"))
+    words = ("explore", "six.yaml", "--faulty", "2")
+    found = one_object(tclearn(*words, "--json", cwd=tmp_path).stdout)["violation"]
+    again = tclearn(*shlex.split(found["repeat"])[1:], cwd=tmp_path)
+    assert again.returncode == 1
+    assert f"agreement violated: {found['reason']}" in again.stdout
+    narrow = tclearn(*words, "--rounds", "0", "--values", "1", cwd=tmp_path)
+    assert narrow.returncode == 3
+    assert "by the quorum sets, 2 liars can split the others" in narrow.stdout
+
+
+@pytest.mark.parametrize(
+    ("words", "status", "line"),
+    [
+        (["--views", "1"], 0, "all 2.09e+8 lockstep cases: 4 hospitals, 1 liar, 1 view"),
+        (["--search", "systematic", "--limit", "50"], 3, "some of the lockstep cases"),
+        (["--search", "guided", "--limit", "5"], 3, "5 guided runs: 4 hospitals, 1 liar"),
+    ],
+)
+def test_only_a_whole_class_ends_with_0(tmp_path, words, status, line):
+    (tmp_path / "small.yaml").write_text(SMALL)
+    done = tclearn("explore", "small.yaml", *words, cwd=tmp_path)
+    assert done.returncode == status
+    assert done.stdout.startswith(line)
 
 
 def test_without_time_nothing_is_explored(tmp_path: Path) -> None:
@@ -88,6 +116,10 @@ def case_of(values: str) -> str:
     [
         (["--limit", "soon"], "--limit: expected a number of cases or a duration such as '30 s'"),
         (["--case", "l0/t9/AAAAAA"], "--case l0/t9/AAAAAA: expected twins from 1 to 5"),
+        (["--case", "s1/xABAB/1t"], "expected a move among honest hospitals, found '1t'"),
+        (["--search", "guided", "--drop"], "found those of guided and twins"),
+        (["--views", "0"], "--views: expected 1 to 8, found 0"),
+        (["--search", "guided", "--faulty", "-1"], "--faulty: expected 0 to 5, found -1"),
         (["--set", "hospitals=11"], "expected at most 10 hospitals, found 11"),
     ],
 )

@@ -1,20 +1,22 @@
-"""The portfolio catches protocols that are broken on purpose, and finds nothing in sound ones."""
+"""The searches catch protocols that are broken on purpose, and find nothing in sound ones."""
 
-import os
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tclearn.scenarios.agreement.trial import PROTOCOLS
-from tests.mutants.catalogue import MUTANTS, Mutant
+from tests.mutants.catalogue import MUTANTS
+from tests.mutants.held_out import HELD_OUT
+from tests.mutants.hunting import explore, study
+from tests.places import CAMPAIGN
 from tests.system.studies import Here, planned, run
 
-ATTACKS = 100_000 if "TCLEARN_CAMPAIGN" in os.environ else 1_000
+ATTACKS = 100_000 if CAMPAIGN else 60
 """On each sound protocol."""
 
 
-def attacked(protocol: str, budget: int, path: Path) -> dict[str, Any]:
+def attacked(protocol: str, budget: int, path: Path, adversaries="portfolio") -> dict[str, Any]:
     """Four hospitals of which three decide, with as many liars as they bear."""
     faulty = 0 if protocol == "authority" else 1
     authority = ", authority: hospital-1" if protocol == "authority" else ""
@@ -26,19 +28,40 @@ scenario:
   time_limit: 1 min
   protocol: {{name: {protocol}, rule: two-thirds{authority}}}
 faulty: {{count: [{faulty}]}}
-question: {{kind: threshold, of: agreement, adversaries: portfolio, budget: {budget}}}
+question: {{kind: threshold, of: agreement, adversaries: {adversaries}, budget: {budget}}}
 batch: 60
 expect: [{{thresholds: theory}}]
 """
     return run(planned(text), Here(), path)
 
 
-@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
-def test_a_study_of_a_broken_protocol_names_a_violation(mutant: Mutant, tmp_path: Path) -> None:
-    with mutant.applied():
-        results = attacked(mutant.protocol, mutant.attacks, tmp_path)
-    (cell,) = results["cells"]
-    assert any(found["first"] for found in cell["violations"].values()), mutant.rule
+QUICK = (
+    "pbft-oldest-certificate",
+    "scp-commits-aborted",
+    "majority-any-value",
+    "authority-unasked",
+    "judging-few-accept",
+)
+
+
+@pytest.mark.parametrize("name", MUTANTS if CAMPAIGN else QUICK)
+def test_explore_as_typed_catches_a_mutant(name):
+    assert explore(MUTANTS[name]).violated
+
+
+@pytest.mark.skipif(not CAMPAIGN, reason="make campaign")
+@pytest.mark.parametrize("name", [*QUICK[:4], "scp-confirm-any-prepared"])
+@pytest.mark.parametrize("command", [explore, study])
+def test_the_same_commands_find_nothing_in_the_sound_protocol(name, command):
+    hunt = command(MUTANTS[name], sound=True)
+    assert hunt is None or not hunt.violated
+
+
+def test_every_mutant_still_fits_the_source():
+    for mutant in (MUTANTS | HELD_OUT).values():
+        before = [function.__code__ for function, _, _ in mutant.edits]
+        with mutant.applied():
+            assert not any(function.__code__ in before for function, _, _ in mutant.edits)
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)

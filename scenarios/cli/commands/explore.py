@@ -1,5 +1,8 @@
 """``tclearn explore``."""
 
+from enum import StrEnum
+from functools import partial
+from time import process_time
 from typing import Annotated
 
 import typer
@@ -13,59 +16,43 @@ from ..options import ScenarioArgument, SetOption
 commands = typer.Typer()
 
 
+class Search(StrEnum):
+    """The values of ``--search``."""
+
+    GUIDED = "guided"
+    SYSTEMATIC = "systematic"
+    TWINS = "twins"
+
+
 @command(
     commands,
     "explore majority-twin",
     "explore two-thirds-twin --limit 30s",
-    "explore mine.yaml --set hospitals=4 --faulty 2 --limit 100000",
+    "explore mine.yaml --set hospitals=4 --search guided --limit 5min",
+    "explore mine.yaml --set hospitals=4 --search systematic",
     "explore majority-twin --case l0/t1/AAABBB/000111",
     runs_code=True,
 )
 def explore(
     scenario: ScenarioArgument,
-    rounds: Annotated[int, typer.Option(metavar="N", help="Successive network partitions.")] = 2,
+    search: Annotated[
+        Search | None, typer.Option(help="Run this search only; by default guided and twins.")
+    ] = None,
     limit: Annotated[
-        str,
+        str | None,
         typer.Option(
             metavar="COUNT|TIME",
-            help="Limit on the number of cases or the time ('30 s'). If there are more cases,"
-            " they are sampled at random.",
+            help="Limit on the cases of each search, or on the time ('30 s'). By default 5,000"
+            " guided runs (fewer above four hospitals) and 30,000 twins cases.",
         ),
-    ] = "30000",
-    span: Annotated[
-        int | None,
-        typer.Option(metavar="N", help="Rounds per partition; by default those of one decision."),
-    ] = None,
-    last: Annotated[
-        int | None,
-        typer.Option(metavar="N", help="Rounds of the last partition; by default --span."),
     ] = None,
     faulty: Annotated[
         int | None,
         typer.Option(
             metavar="N",
-            help="The number of twinned hospitals; by default that of the scenario, or a third.",
+            help="Byzantine hospitals; by default the scenario's twins, or less than a third.",
         ),
     ] = None,
-    values: Annotated[int, typer.Option(metavar="N", help="The number of values, up to 3.")] = 2,
-    patience: Annotated[
-        int, typer.Option(min=1, max=1000, help="Rounds until the first timeout.")
-    ] = 4,
-    mutations: Annotated[
-        bool, typer.Option("--mutations", help="Also change one field of one message of a twin.")
-    ] = False,
-    drop: Annotated[
-        bool,
-        typer.Option("--drop", help="Drop messages across a partition instead of delaying them."),
-    ] = False,
-    free: Annotated[
-        bool,
-        typer.Option(
-            "--free",
-            help="Every value is justified for every hospital from the beginning; by default only"
-            " its own, until the network heals.",
-        ),
-    ] = False,
     termination: Annotated[
         bool, typer.Option("--termination", help="Also report runs without a decision.")
     ] = False,
@@ -75,21 +62,51 @@ def explore(
     case: Annotated[
         str | None, typer.Option(metavar="ID", help="Run this case only, and print it.")
     ] = None,
+    views: Annotated[
+        int | None, typer.Option(metavar="N", help="Systematic: views or ballots; by default 3.")
+    ] = None,
+    rounds: Annotated[
+        int | None, typer.Option(metavar="N", help="Twins: successive partitions; by default 2.")
+    ] = None,
+    span: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Twins: rounds per partition; by default one decision."),
+    ] = None,
+    last: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Twins: rounds of the last partition; by default --span."),
+    ] = None,
+    values: Annotated[int, typer.Option(metavar="N", help="Twins: number of values, up to 3.")] = 2,
+    patience: Annotated[
+        int, typer.Option(min=1, max=1000, help="Twins: rounds until the first timeout.")
+    ] = 4,
+    mutations: Annotated[
+        bool, typer.Option("--mutations", help="Twins: also change one field of one message.")
+    ] = False,
+    drop: Annotated[
+        bool, typer.Option("--drop", help="Twins: a partition drops messages, not delays them.")
+    ] = False,
+    free: Annotated[
+        bool, typer.Option("--free", help="Twins: every value is justified from the beginning.")
+    ] = False,
     overrides: SetOption = None,
 ) -> Output:
-    """Search a small system for a violation over all twins, partitions and values.
+    """Search one slot of agreement for a counterexample.
 
-    The scenario supplies the protocol, quorum sets and seed. Nothing is trained or stored.
+    The scenario supplies the protocol, quorum sets and seed. Nothing is trained or stored. An
+    option of one search selects that search.
 
-    Exit status: 0 nothing found, or as the scenario expects; 1 a violation; 2 usage; 3 nothing was
-    explored.
+    Exit status: 0 nothing found in a whole class of cases, or a violation that the scenario
+    expects; 1 a violation; 2 usage; 3 nothing found in a sample.
     """
-    from ...exploration.limits import parse_limit
+    from ...exploration.limits import Limit, parse_limit
+    from ...exploration.schedules.attacker import prepare_testbed
+    from ...exploration.schedules.systematic import SystematicSearch
+    from ...exploration.searches import Exploration
     from ...exploration.system import faulty_count, system_of
-    from ...exploration.twins.case import parse_case
     from ...exploration.twins.configurations import Pace
     from ...exploration.twins.lockstep import Lockstep
-    from ...exploration.twins.search import CaseCount, decision_rounds, search
+    from ...exploration.twins.search import decision_rounds
     from ...exploration.twins.space import Bounds, Space
     from ...scenario.load import load
     from ...scenario.own_code import OwnCodeError
@@ -97,36 +114,59 @@ def explore(
 
     loaded = load(scenario, overrides or ())
     system, pace = system_of(loaded), Pace(patience, loses=drop, free=free)
-    lockstep = Lockstep(system, pace)
+    tuned = (rounds, span, last, values, mutations, pace) != (None, None, None, 2, False, Pace())
+    search = _selected(search, twins=tuned, systematic=views is not None, live=termination)
+    budget = Limit() if limit is None else parse_limit(limit)
+    testbed = prepare_testbed(system, live=termination)
     view = ExplorationView(
         scenario=loaded,
-        lockstep=lockstep,
+        testbed=testbed,
         pace=pace,
         termination=termination,
         source=scenario,
         overrides=overrides or (),
     )
     if case is not None:
-        return view.case(parse_case(case, len(system.hospitals), led=system.led))
-    bounds = Bounds(
-        cuts=rounds,
-        faulty=faulty_count(loaded) if faulty is None else faulty,
-        span=decision_rounds(lockstep) if span is None else span,
-        last=last,
-        values=values,
-        mutations=mutations,
-        symmetry=not no_symmetry,
-    )
-    space, budget = Space(system, bounds), parse_limit(limit)
-
-    def show(done: CaseCount) -> None:
-        bar.step(f"{done.explored:,} of {done.size:,} cases", done.explored)
-
+        return view.case(case)
+    liars, bounds, began = faulty_count(loaded, faulty), None, process_time()
     with stop_on_signal("stopping; what was covered so far:") as stop, progress_bar() as bar:
-        bar.step("exploring", total=min(space.size, budget.cases or space.size))
+        done = Exploration(stop.asked, bar.step)
         try:
-            report = search(lockstep, space, budget, live=termination, stop=stop.asked, show=show)
+            if search is Search.GUIDED:
+                done.search_guided(testbed, liars, budget)
+            elif search is Search.SYSTEMATIC:
+                depth = 3 if views is None else views
+                planned = SystematicSearch(testbed, liars, depth, symmetry=not no_symmetry)
+                done.search_systematic(planned, budget)
+            else:
+                lockstep = Lockstep(system, pace)
+                bounds = Bounds(
+                    cuts=2 if rounds is None else rounds,
+                    faulty=liars,
+                    span=decision_rounds(lockstep) if span is None else span,
+                    last=last,
+                    values=values,
+                    mutations=mutations,
+                    symmetry=not no_symmetry,
+                )
+                run = done.search_twins if search else partial(done.search_both, testbed, liars)
+                run(lockstep, Space(system, bounds), budget, live=termination)
         except OwnCodeError as error:
-            error.add_note(f"what led there: {view.command(error.case)}")
+            if error.case:
+                error.add_note(f"what led there: {view.command(error.case)}")
             raise
-    return view.search(bounds, report, stop.signal())
+    return view.search(done, liars, bounds, process_time() - began, stop.signal())
+
+
+def _selected(named: Search | None, *, twins: bool, systematic: bool, live: bool) -> Search | None:
+    """The one search that the options ask for, if any."""
+    from ...exploration.system import ExplorationError
+
+    asked = {named, Search.TWINS if twins else None, Search.SYSTEMATIC if systematic else None}
+    searches = sorted(filter(None, asked))
+    if len(searches) > 1:
+        found = " and ".join(searches)
+        raise ExplorationError(f"expected the options of one search, found those of {found}")
+    if live and Search.SYSTEMATIC in searches:
+        raise ExplorationError("--termination: the systematic search checks safety only")
+    return searches[0] if searches else None

@@ -13,7 +13,7 @@ from ...agreement.shrinking import shrink
 from ...scenario.own_code import OwnCodeError
 from ..findings import Found
 from ..limits import Limit
-from .case import Case, smaller_cases
+from .case import SPAN_MAX, Case, smaller_cases
 from .configurations import Configuration
 from .lockstep import Lockstep
 from .space import Space
@@ -185,4 +185,5 @@ def decision_rounds(lockstep: Lockstep) -> int:
     """How many rounds a decision takes if nothing goes wrong: as long a cut lasts by default."""
     system = lockstep.system
     values = (0,) * len(system.hospitals)
-    return max(1, lockstep.play(Case(0 if system.led else None, (), values)).round_number)
+    rounds = lockstep.play(Case(0 if system.led else None, (), values)).round_number
+    return min(max(1, rounds), SPAN_MAX)  # a broken protocol may never decide

@@ -1,0 +1,13 @@
+"""Searches in which an attacker controls every delivery, every timer and the liars' keys.
+
+schedule     the attacker's moves, and their textual id
+features     the round, values and progress of a statement, for any protocol
+lies         the statements that liars can sign
+replica      one honest hospital
+execution    plays moves and checks the properties
+attacker     draws moves at random
+guided       the coverage-guided search
+steps        the lockstep class of each built-in protocol
+systematic   the complete search of that class
+witness      minimises a violating schedule and describes it
+"""

@@ -1,0 +1,78 @@
+"""The round, values and progress of a statement: all that the guided search knows of a protocol."""
+
+from dataclasses import dataclass, field
+
+from tclearn.consensus.proofs.forensics import contradiction
+from tclearn.consensus.statements import (
+    Confirm,
+    Externalized,
+    Nominate,
+    OwnStatement,
+    PbftStatement,
+    Prepare,
+    Statement,
+    Verdict,
+    kind_of,
+    values_of,
+)
+from tclearn.crypto.digest import Digest
+
+Milestone = tuple[str, Digest]
+"""A stage of the protocol that a value has reached."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Features:
+    """A statement, analysed. Equal statements share one object, which is compared by identity."""
+
+    statement: Statement
+    round: int
+    """Its view, ballot counter or round; 0 if it has none."""
+    values: frozenset[Digest]
+    """The values that it supports."""
+    milestones: frozenset[Milestone]
+    """How far these values have come at its signer."""
+    _contradictions: dict["Features", str | None] = field(default_factory=dict)
+
+    def contradicts(self, earlier: "Features") -> str | None:
+        """Why no honest hospital signs both statements, or None."""
+        if earlier not in self._contradictions:
+            self._contradictions[earlier] = contradiction(earlier.statement, self.statement)
+        return self._contradictions[earlier]
+
+
+class FeatureTable(dict[Statement, Features]):
+    """The features of every statement that was looked up."""
+
+    def __missing__(self, statement: Statement) -> Features:
+        milestones = frozenset(_milestones(statement))
+        found = Features(statement, _round(statement), values_of(statement), milestones)
+        self[statement] = found
+        return found
+
+
+def _round(statement: Statement) -> int:
+    if isinstance(statement, PbftStatement):
+        return statement.view
+    if isinstance(statement, OwnStatement):
+        return statement.round
+    if isinstance(statement, Prepare | Confirm):
+        return statement.ballot.counter
+    return statement.high_counter if isinstance(statement, Externalized) else 0
+
+
+def _milestones(statement: Statement) -> list[Milestone]:
+    if isinstance(statement, Nominate):
+        voted = [("nominate", value) for value in statement.votes]
+        return voted + [("nominated", value) for value in statement.accepted]
+    if isinstance(statement, Prepare):
+        stages = {
+            "prepare": statement.ballot,
+            "prepared": statement.prepared,
+            "superseded": statement.prepared_prime,
+            "commit": statement.ballot if statement.commit_counter else None,
+        }
+        return [(stage, ballot.value) for stage, ballot in stages.items() if ballot is not None]
+    if isinstance(statement, Verdict):
+        return [("accept" if statement.accept else "reject", statement.candidate)]
+    return [(kind_of(statement), value) for value in values_of(statement)]
