@@ -10,7 +10,7 @@ from .limits import Limit
 from .schedules.execution import Testbed
 from .schedules.guided import Coverage, GuidedSearch, scaled_runs
 from .schedules.schedule import Schedule
-from .schedules.systematic import Progress, SystematicSearch
+from .schedules.systematic import ClassCoverage, SystematicSearch
 from .schedules.witness import minimised
 from .twins.case import Case
 from .twins.lockstep import Lockstep
@@ -33,7 +33,7 @@ class Exploration:
     """Receives the progress: a description, the work done, and the total if it is known."""
     twins: CaseCount | None = None
     guided: Coverage | None = None
-    systematic: Progress | None = None
+    systematic: ClassCoverage | None = None
     found: Found[Case | Schedule] | None = None
 
     @property

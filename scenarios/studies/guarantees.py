@@ -38,7 +38,8 @@ class Breach:
 def breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
     """Yield the violations of a cell that lie within the fault bound."""
     for row in rows:
-        for of in sorted(SAFETY):
+        # The guided search checks termination only where the protocol promises it.
+        for of in sorted(SAFETY | {"termination"} if "coverage" in row else SAFETY):
             if row.get(of) == "violated":
                 liars = _liar_count(cell.task, row["seed"])
                 if _is_guaranteed(of, cell.task, liars):

@@ -108,16 +108,13 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
 
 
 def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
-    """Check that a portfolio is asked what it can answer, and within a budget."""
+    """Check that a portfolio is asked what it can answer."""
     path: YamlPath = ("question", "adversaries")
     if not section.adversaries:
         if section.budget is not None:
             wanted = "is what adversaries may try; name them, such as 'adversaries: portfolio'"
             raise MisfitError(("question", "budget"), wanted)
         return
-    if section.budget is None:
-        wanted = "missing; say how many attacks are tried with each number of faulty hospitals"
-        raise MisfitError(("question", "budget"), f"{wanted}, such as 'budget: 600'")
     if fidelity != "protocol":
         raise MisfitError(path, "attack agreement alone: the fidelity 'protocol'")
     if section.kind != "threshold" or section.of not in ATTACKED:

@@ -13,6 +13,14 @@ from .measures import MEASURES, baselines_in
 VIOLATION_COUNT_MAX = 8
 """The most cells with violations that are named."""
 
+_GUIDED = {
+    "runs": "guided runs",
+    "distinct": "distinct",
+    "states": "states",
+    "transitions": "transitions",
+}
+"""The headings of the guided search's coverage."""
+
 ROW_COUNT_MAX = 200
 """The most rows that are printed; the results have all."""
 
@@ -29,6 +37,7 @@ def result_parts(results: Mapping[str, Any], directory: Path) -> Iterator[Part]:
             f"at most: upper {results['question']['confidence']:.0%} confidence limit for the "
             "violation rate at the largest tolerated number"
         )
+    yield from _attacks(results)
     yield from ("", *_violations(results, directory))
     for each in results["expectations"]:
         mark = good("met    ") if each["met"] else bad("not met")
@@ -73,6 +82,30 @@ def _thresholds(results: Mapping[str, Any]) -> Table:
     ]
     axes = [*map(_heading, names), *(["n"] if sized else [])]
     return Table([*axes, "of", "holds", "breaks", "theory", ""], rows)
+
+
+def _attacks(results: Mapping[str, Any]) -> Iterator[Part]:
+    """What was tried against safety at the largest tolerated number, and how much was new."""
+    tried = [
+        (each["axes"], probe)
+        for each in results["thresholds"][:ROW_COUNT_MAX]
+        for probe in each["probes"]
+        if probe["faulty"] == each["interval"][0] and probe.get("distinct")
+    ]
+    if not tried:
+        return
+    names = [name for name in tried[0][0] if len({str(axes[name]) for axes, _ in tried}) > 1]
+    guided = _GUIDED if any(probe["guided"] for _, probe in tried) else {}
+    rows = [
+        (
+            *(_label(axes[name]) for name in names),
+            *(str(probe[key]) for key in ("faulty", "replications", "distinct")),
+            *(or_dash((probe["guided"] or {}).get(key)) for key in guided),
+        )
+        for axes, probe in tried
+    ]
+    yield from ("", "attacks on safety ('at most' counts the distinct ones):")
+    yield Table([*map(_heading, names), "faulty", "attacks", "distinct", *guided.values()], rows)
 
 
 def _worst(results: Mapping[str, Any]) -> Table:

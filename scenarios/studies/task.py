@@ -51,6 +51,8 @@ class Task:
     """The pace at which the hospitals of a split are corrupted; None if all are from the start."""
     incentives: IncentivesSection | None = None
     """The utilities by which a fork is priced."""
+    budget: int = 0
+    """The number of attacks of the adversaries, which sizes the guided search."""
 
     @property
     def groups(self) -> Sequence[tuple[NodeId, ...]]:

@@ -8,6 +8,7 @@ from typing import Any
 from .errors import StudyError
 from .estimates import Rows, rate_of, stops_early
 from .family import Cell, Family
+from .measures import SAFETY
 from .statistics import Decision, Located, bounds_of, highest_rate
 from .stopping import decision, hits_in
 from .theory import family_theory, theory_of, verdicts_hide_forks
@@ -25,20 +26,38 @@ class Seen:
     """The first replication in which safety was violated."""
     tried: Mapping[str, tuple[int, int]] = field(default_factory=dict)
     """By adversary of a portfolio: its violations, and its attacks."""
+    distinct: int | None = None
+    """Of safety: the replications that differ in more than their seed and their times."""
+    guided: Mapping[str, int] | None = None
+    """The coverage of the longest guided search among them."""
+
+    def highest_rate(self, confidence: float) -> float:
+        """The upper limit of the violation rate. A repeated run adds no evidence of safety."""
+        count = self.count if self.hits or self.distinct is None else self.distinct
+        return highest_rate(self.hits, count, confidence)
 
 
 def seen(cell: Cell, rows: Rows) -> Seen:
     """Count the replications of a cell."""
     of = cell.question.of
     violated = [row for row in rows if cell.question.fails(row[of])]
+    searches = [row["coverage"] for row in rows if "coverage" in row]
     attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
     found = Counter(row["adversary"] for row in violated if "adversary" in row)
     return Seen(
-        hits_in(rows, cell.question),
-        len(rows),
-        violated[0]["replication"] if violated else None,
-        {name: (found[name], count) for name, count in sorted(attacks.items())},
+        hits=hits_in(rows, cell.question),
+        count=len(rows),
+        first=violated[0]["replication"] if violated else None,
+        tried={name: (found[name], count) for name, count in sorted(attacks.items())},
+        distinct=len(set(map(_fingerprint, rows))) if of in SAFETY else None,
+        guided=max(searches, key=lambda each: each["runs"], default=None),
     )
+
+
+def _fingerprint(row: Mapping[str, Any]) -> str:
+    """The outcomes and counts of a run: messages, bytes, events and so on."""
+    labels = ("replication", "seed", "adversary")
+    return repr([row[key] for key in row if key not in labels and not key.endswith("_us")])
 
 
 def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, Any]:
@@ -102,8 +121,15 @@ def _probe(family: Family, faulty: int, found: Seen) -> dict[str, Any]:
     }
     if not question.breaks_once:
         return probe
-    most = highest_rate(found.hits, found.count, question.confidence)
-    return {**probe, "violations": found.hits, "at_most": most, "first": found.first}
+    most = found.highest_rate(question.confidence)
+    return {
+        **probe,
+        "violations": found.hits,
+        "at_most": most,
+        "first": found.first,
+        "distinct": found.distinct,
+        "guided": found.guided,
+    }
 
 
 def _safety_note(family: Family, probes: Mapping[int, Seen], bounds: Located) -> str:
@@ -111,8 +137,7 @@ def _safety_note(family: Family, probes: Mapping[int, Seen], bounds: Located) ->
     words = []
     if bounds.held is not None:
         count = sum(probe.count for faulty, probe in probes.items() if faulty <= bounds.held)
-        last = probes[bounds.held].count
-        most = highest_rate(0, last, family.question.confidence)
+        most = probes[bounds.held].highest_rate(family.question.confidence)
         words.append(
             f"no violation in {count} runs, at most {most:.2%} of those with {bounds.held}"
         )

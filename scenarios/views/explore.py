@@ -6,7 +6,7 @@ from decimal import Decimal
 from typing import Any
 
 from ..agreement.properties import Property, Violation
-from ..exploration.findings import Found, Trace
+from ..exploration.findings import CaseTrace, Found
 from ..exploration.schedules import witness
 from ..exploration.schedules.execution import Testbed
 from ..exploration.schedules.schedule import Schedule, parse_schedule
@@ -133,7 +133,7 @@ class ExplorationView:
         reason = f": the scenario says {violation.property.value}: violated" if met else ""
         return Output([*parts, (expectation(met), reason)], data, 0 if met else 1)
 
-    def _trace(self, case: Case | Schedule) -> Trace:
+    def _trace(self, case: Case | Schedule) -> CaseTrace:
         if isinstance(case, Schedule):
             return witness.trace(self.testbed, case)
         return trace(Lockstep(self.testbed.system, self.pace), case, live=self.termination)

@@ -64,6 +64,22 @@ def test_every_mutant_still_fits_the_source():
             assert not any(function.__code__ in before for function, _, _ in mutant.edits)
 
 
+@pytest.mark.parametrize(
+    ("name", "of"), [("pbft-oldest-certificate", "agreement"), ("scp-no-timeout", "termination")]
+)
+def test_a_study_with_the_guided_search_loses(name, of, tmp_path):
+    with MUTANTS[name].applied():
+        results = attacked(MUTANTS[name].protocol, 1, tmp_path, "[guided]")
+    unmet = [each["expects"] for each in results["expectations"] if not each["met"]]
+    assert f"{of} holds within the fault bound" in unmet
+
+
+def test_runs_that_repeat_each_other_do_not_tighten_the_bound(tmp_path):
+    (probe,) = attacked("majority", 60, tmp_path, "[split]")["thresholds"][0]["probes"]
+    assert 1 < probe["distinct"] < 20
+    assert probe["at_most"] == pytest.approx(1 - 0.05 ** (1 / probe["distinct"]))
+
+
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_sound_protocol_withstands_the_portfolio(protocol: str, tmp_path: Path) -> None:
     results = attacked(protocol, ATTACKS, tmp_path)
@@ -73,4 +89,5 @@ def test_a_sound_protocol_withstands_the_portfolio(protocol: str, tmp_path: Path
     assert results["as_expected"]
     tried = results["thresholds"][0]["tried"]
     assert sum(each["attacks"] for each in tried.values()) == ATTACKS
-    assert len(tried) == 6
+    assert len(tried) == 7
+    assert results["thresholds"][0]["probes"][0]["guided"]["runs"] >= min(ATTACKS, 10_000)

@@ -233,11 +233,6 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     ),
     # adversaries
     (
-        HEAD + "question: {kind: threshold, of: agreement, adversaries: portfolio}\n",
-        (),
-        "x.yaml:3: question.budget: missing; say how many attacks are tried with each number of",
-    ),
-    (
         HEAD + "question: {of: agreement, budget: 5}\n",
         (),
         "x.yaml:3: question.budget: is what adversaries may try; name them, such as",

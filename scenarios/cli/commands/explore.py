@@ -16,7 +16,7 @@ from ..options import ScenarioArgument, SetOption
 commands = typer.Typer()
 
 
-class Search(StrEnum):
+class SearchName(StrEnum):
     """The values of ``--search``."""
 
     GUIDED = "guided"
@@ -36,7 +36,7 @@ class Search(StrEnum):
 def explore(
     scenario: ScenarioArgument,
     search: Annotated[
-        Search | None, typer.Option(help="Run this search only; by default guided and twins.")
+        SearchName | None, typer.Option(help="Run this search only; by default guided and twins.")
     ] = None,
     limit: Annotated[
         str | None,
@@ -132,9 +132,9 @@ def explore(
     with stop_on_signal("stopping; what was covered so far:") as stop, progress_bar() as bar:
         done = Exploration(stop.asked, bar.step)
         try:
-            if search is Search.GUIDED:
+            if search is SearchName.GUIDED:
                 done.search_guided(testbed, liars, budget)
-            elif search is Search.SYSTEMATIC:
+            elif search is SearchName.SYSTEMATIC:
                 depth = 3 if views is None else views
                 planned = SystematicSearch(testbed, liars, depth, symmetry=not no_symmetry)
                 done.search_systematic(planned, budget)
@@ -158,15 +158,21 @@ def explore(
     return view.search(done, liars, bounds, process_time() - began, stop.signal())
 
 
-def _selected(named: Search | None, *, twins: bool, systematic: bool, live: bool) -> Search | None:
+def _selected(
+    named: SearchName | None, *, twins: bool, systematic: bool, live: bool
+) -> SearchName | None:
     """The one search that the options ask for, if any."""
     from ...exploration.system import ExplorationError
 
-    asked = {named, Search.TWINS if twins else None, Search.SYSTEMATIC if systematic else None}
+    asked = {
+        named,
+        SearchName.TWINS if twins else None,
+        SearchName.SYSTEMATIC if systematic else None,
+    }
     searches = sorted(filter(None, asked))
     if len(searches) > 1:
         found = " and ".join(searches)
         raise ExplorationError(f"expected the options of one search, found those of {found}")
-    if live and Search.SYSTEMATIC in searches:
+    if live and SearchName.SYSTEMATIC in searches:
         raise ExplorationError("--termination: the systematic search checks safety only")
     return searches[0] if searches else None

@@ -34,7 +34,7 @@ _NOMINATION_STEPS: Final = 4
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class ProtocolStep:
     """One step of all hospitals."""
 
     round: int
@@ -69,8 +69,8 @@ def _phase(
     number: int,
     summary: Callable[[Replica], Hashable],
     chooses: int | None = None,
-) -> Step:
-    return Step(
+) -> ProtocolStep:
+    return ProtocolStep(
         number,
         summary,
         lambda sent: sent.round == number and isinstance(sent.statement, kind),
@@ -79,18 +79,18 @@ def _phase(
     )
 
 
-def _votes(views: int) -> Iterator[Step]:
+def _votes(views: int) -> Iterator[ProtocolStep]:
     """A vote has no views; each step is another chance to hear the votes."""
     for _ in range(views):
         yield _phase(Vote, 0, lambda replica: replica.signed)
 
 
-def _pbft(views: int) -> Iterator[Step]:
+def _pbft(views: int) -> Iterator[ProtocolStep]:
     """Commits arrive last: they decide in any view, and an early decision only stops a timer."""
     for view in range(views):
         last = view == views - 1
         if view:
-            yield Step(view, partial(_pbft_summary, 0), chooses=view)
+            yield ProtocolStep(view, partial(_pbft_summary, 0), chooses=view)
             yield _phase(ViewChange, view, partial(_pbft_summary, 0), chooses=view + 1)
         proposal = NewView if view else PrePrepare
         yield _phase(proposal, view, partial(_pbft_summary, view * last), chooses=view + 1)
@@ -114,18 +114,18 @@ def _commits_after(view: int, replica: Replica) -> Hashable:
     )
 
 
-def _scp(ballots: int) -> Iterator[Step]:
+def _scp(ballots: int) -> Iterator[ProtocolStep]:
     for _ in range(_NOMINATION_STEPS - 1):
         yield _phase(Nominate, 0, lambda each: (_latest_nomination(each), _latest_ballot(each)))
     yield _phase(Nominate, 0, _scp_summary)
     for counter in range(1, ballots + 1):
         summary = _scp_summary if counter < ballots else _latest_ballot
         if counter > 1:
-            yield Step(counter, summary)
+            yield ProtocolStep(counter, summary)
         for stage in range(4):
             final = (counter, stage) == (ballots, 3)
             tells = partial(_is_at_stage, stage)
-            yield Step(counter, (lambda _: None) if final else summary, _is_ballot, tells)
+            yield ProtocolStep(counter, (lambda _: None) if final else summary, _is_ballot, tells)
 
 
 def _is_at_stage(stage: int, lie: Statement) -> bool:
@@ -154,7 +154,7 @@ def _latest_nomination(replica: Replica) -> Features | None:
     return next((each for each in reversed(replica.signed) if not _is_ballot(each)), None)
 
 
-STEPS: Final[dict[str, Callable[[int], Iterator[Step]]]] = {
+STEPS: Final[dict[str, Callable[[int], Iterator[ProtocolStep]]]] = {
     "majority": _votes,
     "authority": _votes,
     "pbft": _pbft,

@@ -23,14 +23,14 @@ from .execution import Execution, Testbed, execute
 from .lies import ROUND_MAX
 from .replica import Replica, receipts, signed_in
 from .schedule import LIAR, Action, Move, Schedule, Setup
-from .steps import STEPS, Step
+from .steps import STEPS, ProtocolStep
 
 STATES_MAX: Final = 300_000
 """The most states after one step; beyond them the search ends as incomplete."""
 
 
 @dataclass(slots=True)
-class Progress:
+class ClassCoverage:
     """How much of the class a systematic search has covered."""
 
     views: int
@@ -110,7 +110,7 @@ class SystematicSearch:
         self.steps = tuple(STEPS[system.protocol](views))
         self.placements = tuple(self._placements(faulty))
         """The leader and the liars."""
-        self.progress = Progress(views, len(self.steps) * len(self.placements))
+        self.progress = ClassCoverage(views, len(self.steps) * len(self.placements))
         self.found: tuple[Schedule, Violation] | None = None
 
     def states(self) -> Iterator[tuple[int, tuple[Replica, ...]]]:
@@ -154,7 +154,7 @@ class SystematicSearch:
             )
             yield execute(self.testbed, Schedule(Setup(leader, "".join(roles)), moves))
 
-    def _expansion(self, run: Execution, step: Step) -> "_Expansion":
+    def _expansion(self, run: Execution, step: ProtocolStep) -> "_Expansion":
         system, count = self.testbed.system, len(self.testbed.hospitals)
         later = () if step.chooses is None else range(step.chooses, self._views)
         proposers = {(run.setup.leader + view) % count for view in later}
@@ -168,7 +168,13 @@ class _Expansion:
     """The outcomes of one step for single hospitals, each computed once."""
 
     def __init__(
-        self, run: Execution, step: Step, proposers: set[int], *, merges: bool, anonymous: bool
+        self,
+        run: Execution,
+        step: ProtocolStep,
+        proposers: set[int],
+        *,
+        merges: bool,
+        anonymous: bool,
     ) -> None:
         """Prepare a step; the first value matters only of `proposers`, which may lead later."""
         self._run = run

@@ -9,7 +9,7 @@ from tclearn.consensus.proofs.forensics import Signed
 from ...agreement.properties import Violation
 from ...agreement.shrinking import ddmin
 from ...scenario.own_code import OwnCodeError
-from ..findings import Found, Trace, culprits_of
+from ..findings import CaseTrace, Found, culprits_of
 from ..system import value_digests
 from ..wording import in_words, letters_of
 from .execution import Execution, Testbed, execute
@@ -50,7 +50,7 @@ def minimised_error(testbed: Testbed, schedule: Schedule, error: OwnCodeError) -
     return errors[-1]
 
 
-def trace(testbed: Testbed, schedule: Schedule) -> Trace:
+def trace(testbed: Testbed, schedule: Schedule) -> CaseTrace:
     """Play a schedule and describe it.
 
     Raises:
@@ -67,7 +67,7 @@ def trace(testbed: Testbed, schedule: Schedule) -> Trace:
         for line in narrator.lines:
             error.add_note(line)
         raise
-    return Trace(
+    return CaseTrace(
         lines=tuple(narrator.lines),
         violation=run.violation,
         undecided=tuple(each.hospital for each in run.replicas.values() if not each.decided),

@@ -20,7 +20,7 @@ sweep:
   hospitals: [4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 16, 31, 64]
   adversary:
     two-faced:
-      faulty.fault: {kind: split}
+      question.adversaries: [split, guided, twins, equivocation]
       faulty.count: theory      # nobody, and on both sides of the bound
       question.of: agreement
     silent:
