@@ -22,11 +22,11 @@ from ..text.terminal import write
 from .output import console
 
 SILENCE_MAX_S: Final = 60
-"""Seconds after which work that has said nothing says how far it is, where there is no terminal."""
+"""Without a terminal, the longest time between two progress lines."""
 
 
 class Bar(Progress):
-    """Tasks that are under way; rich shows them on a terminal, and nowhere else."""
+    """The progress of running tasks."""
 
     def __init__(self, *columns: ProgressColumn, terminal: Console, hidden: bool) -> None:
         moves = terminal.is_terminal and not hidden

@@ -1,8 +1,8 @@
 """Turns a function that returns an `Output` into a command."""
 
 import inspect
-from collections.abc import Callable
-from contextlib import nullcontext
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext
 from functools import wraps
 from typing import Annotated, Any, Final, TypeVar
 
@@ -69,7 +69,7 @@ def command(
     def register(function: _Function) -> _Function:
         @wraps(function)
         def invoke(*, json: bool = False, allow_code: bool = False, **options: Any) -> None:
-            with code_allowed(allow_code):
+            with code_allowed(allow_code), _eof_is_a_bug():
                 with stdout_reserved() if json else nullcontext():
                     output = function(**options)
                 raise typer.Exit(show(output, as_json=json))
@@ -85,6 +85,15 @@ def command(
 def epilog(*examples: str) -> str:
     """Format examples for the help; click does not rewrap a paragraph marked by a backspace."""
     return "\n".join(["\b", "Examples:", *(f"  tclearn {each}" for each in examples)])
+
+
+@contextmanager
+def _eof_is_a_bug() -> Iterator[None]:
+    """Keep typer from taking an `EOFError` for a closed prompt: its status 1 would be a verdict."""
+    try:
+        yield
+    except EOFError as error:
+        raise RuntimeError(f"unexpected end of a file: {error}") from error
 
 
 def _flag(name: str, description: str) -> inspect.Parameter:

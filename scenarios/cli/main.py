@@ -1,4 +1,4 @@
-"""Parses the command line, runs a command, and turns what went wrong into one sentence.
+"""Runs a command, and turns errors into a message and an exit status.
 
 Exit statuses: 0 as expected or valid; 1 violated, not as expected or invalid; 2 usage, input or
 output; 3 undecided or incomplete; 70 a fault of ours; 128 + n stopped by signal n, where 141 says
@@ -18,9 +18,9 @@ from typing import Never, TextIO
 from ..system.signals import SIGNALS, say
 
 USAGE_STATUS = 2
-"""Something the user can mend: input, output, usage."""
+"""An error of usage, input or output."""
 FAULT_STATUS = 70
-"""A fault of ours (EX_SOFTWARE): never to be taken for a verdict."""
+"""A bug in tclearn (EX_SOFTWARE); distinct from every verdict."""
 
 
 def main() -> Never:
@@ -38,7 +38,7 @@ def main() -> Never:
 
 
 def run() -> None:
-    """Run a command; what went wrong by the user's fault is a sentence and a status."""
+    """Run a command; report errors that the user can fix without a traceback."""
     # They load here, where a signal finds its handler.
     from tclearn.consensus.errors import ConsensusError
     from tclearn.crypto.errors import CryptoError
@@ -69,7 +69,7 @@ def run() -> None:
 
 
 def _silence_libraries() -> None:
-    """Ignore warnings, which are for whoever calls a library; `PYTHONWARNINGS` shows them again."""
+    """Hide the warnings of libraries, unless `PYTHONWARNINGS` is set."""
     if not sys.warnoptions:
         warnings.simplefilter("ignore")
         os.environ["PYTHONWARNINGS"] = "ignore"  # of the workers of a study, too
@@ -83,12 +83,12 @@ def _tell(
     file: TextIO | None = None,
     line: str | None = None,
 ) -> None:
-    """Say a warning as a sentence, without the place in our sources that it comes from."""
+    """Print a warning without its source location."""
     say(str(message))
 
 
 def _fault(error: Exception) -> Never:
-    """Say that something is broken: a library, or this program."""
+    """Report a broken library or a bug in tclearn."""
     _check_libraries(error)
     traceback.print_exception(error)
     say("this is a bug in tclearn; please report it with the lines above")
@@ -126,7 +126,7 @@ def _handle(handler: Callable[[int, FrameType | None], None] | signal.Handlers) 
 
 
 def _end(number: int, _: FrameType | None) -> Never:
-    """End; whoever asks once more does not wait until everything is tidied up."""
+    """Exit after cleaning up; a second signal exits immediately."""
     _handle(_end_now)
     say("interrupted")
     sys.exit(128 + number)
@@ -137,7 +137,7 @@ def _end_now(number: int, _: FrameType | None) -> Never:
 
 
 def _open_standard_streams() -> None:
-    """Open what the caller closed, lest a ledger file gets the number of stdout or stderr."""
+    """Reopen closed standard streams, so that no ledger file gets their descriptors."""
     while (descriptor := os.open(os.devnull, os.O_RDWR)) <= 2:
         pass
     os.close(descriptor)
@@ -152,5 +152,5 @@ def _open_standard_streams() -> None:
 
 
 def _drop_output() -> None:
-    """Keep the interpreter from flushing, on exit, what nobody takes."""
+    """Discard stdout, so that the flush at exit cannot fail again."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)

@@ -1,4 +1,4 @@
-"""The newest run: a command that is given none takes it, and an audit of an older one names it."""
+"""Finds the newest run, the default of commands that are given none."""
 
 import os
 import re
@@ -15,7 +15,7 @@ _SUMMARY_FILE: Final = "run.json"
 
 
 def newest_run() -> Path:
-    """The newest run in `./runs`; which it is, is said.
+    """Return and announce the newest run in `./runs`.
 
     Raises:
         ScenarioError: There is none.

@@ -11,7 +11,7 @@ from .newest import newest_run
 
 
 def complete_scenarios(incomplete: str) -> list[str]:
-    """What a shell proposes for a scenario: names of the library, and files."""
+    """Complete a scenario argument with library names and files."""
     return [*_names(SCENARIOS, incomplete), *_files(incomplete)]
 
 

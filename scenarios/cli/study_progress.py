@@ -28,7 +28,7 @@ class StudyProgress(Progress):
         self._replications = 0
 
     def replications(self, cell: Cell, count: int) -> None:
-        """So many replications of a cell were computed, or found in the directory."""
+        """Count replications that were computed or loaded."""
         self._replications += count
         family = int(cell.id.partition("-")[0])
         before = self._done_of.get(family, 0.0)
@@ -47,7 +47,7 @@ class StudyProgress(Progress):
             self._say(named(cell.axes), rate if counted else f"{job.count} replications")
 
     def source(self, source: Source) -> None:
-        """What was to be found out is."""
+        """A threshold search, or the cells of a family, have finished."""
         family = source.family
         if isinstance(source, Search | SafetyThresholdSearch):
             before = self._done_of.get(family.number, 0.0)

@@ -115,7 +115,10 @@ def _header(page: Page) -> Markup:
         _verdict(page.verdict),
         tag(
             "dl",
-            *(tag("div", tag("dt", name), tag("dd", value)) for name, value in page.facts),
+            *(
+                tag("div", tag("dt", name), tag("dd", _typeset(value)))
+                for name, value in page.facts
+            ),
             class_="facts",
         ),
     )
@@ -248,3 +251,7 @@ def _player(part: AnimationPart) -> Markup:
 
 def _without_scripts() -> Markup:
     return tag("noscript", tag("p", "This part needs scripts, which this browser does not run."))
+
+
+def _typeset(text: str) -> str:
+    return text.replace(" %", "\N{NO-BREAK SPACE}%").replace(" -> ", " → ")

@@ -30,7 +30,7 @@ def read_input(path: Path) -> bytes:
 
 
 def parsed(parse: Callable[[bytes], T], path: Path) -> T:
-    """What stands in a small file that a user names.
+    """Read and parse a small file that a user names.
 
     Raises:
         StoreError: When it cannot be read, or is something else; it names the file.
@@ -87,14 +87,14 @@ def new_text(path: Path) -> Iterator[TextIO]:
 
 
 def beside(directory: Path, suffix: str) -> Path:
-    """The path beside a directory that is called like it, and this: of `.`, too."""
+    """Return the sibling path named after a directory, plus a suffix. Also works for `.`."""
     if directory.name in ("", ".."):
         directory = directory.resolve()
     return directory.parent / f"{directory.name}{suffix}"
 
 
 def check_new(path: Path, option: str = "--out") -> None:
-    """Check that nothing is there yet: before a command works for minutes.
+    """Check that a file does not exist, before long work begins.
 
     Raises:
         StoreError: When something is.
@@ -104,7 +104,7 @@ def check_new(path: Path, option: str = "--out") -> None:
 
 
 def write_page(path: Path, html: str, option: str = "--out") -> int:
-    """Write a page, over an earlier one of ours if there is one; its size in bytes.
+    """Write a page, replacing an earlier tclearn report; return its size in bytes.
 
     Raises:
         StoreError: When something else is there, or it cannot be written.

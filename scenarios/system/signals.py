@@ -11,11 +11,11 @@ from ..scenario.permission import code_is_allowed
 from ..text.words import printable
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
-"""What asks the program to end."""
+"""The signals that request a stop."""
 
 
 def say(message: str) -> None:
-    """Write to stderr, past every buffer: a signal may have come while one is in use."""
+    """Write to stderr unbuffered: a signal may have interrupted a buffered write."""
     lines = "".join(f"tclearn: {printable(line)}\n" for line in message.split("\n"))
     with suppress(OSError):
         os.write(2, lines.encode(errors="backslashreplace"))

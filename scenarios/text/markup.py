@@ -17,7 +17,7 @@ WORDY_MIN: Final = 48
 PAGE_BEGINNING: Final = (
     '<!doctype html>\n<html lang="en"><head><meta name="generator" content="tclearn">'
 )
-"""How every page of ours begins: such a file may be written anew."""
+"""The start of every tclearn page; only such files may be overwritten."""
 
 
 class Markup(str):

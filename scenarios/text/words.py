@@ -55,7 +55,7 @@ def listed(names: Sequence[str]) -> str:
 
 
 def printable(text: str) -> str:
-    """A text, whoever wrote it, in which nothing moves a cursor or changes a colour."""
+    """Escape control characters, so that text cannot move the cursor or change colours."""
     return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
 
 

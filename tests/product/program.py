@@ -103,7 +103,7 @@ def started(
     return subprocess.Popen(
         [PROGRAM, *words],
         cwd=cwd,
-        env=environment(),
+        env=environment(PYTHONDONTWRITEBYTECODE="1"),  # a size limit would truncate .pyc files
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,

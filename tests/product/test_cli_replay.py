@@ -301,7 +301,7 @@ def test_who_sees_what_in_a_recorded_run(small: Path, capfd: pytest.CaptureFixtu
     assert show(sees_command(small, None), as_json=True) == 0
     found = one_object(capfd.readouterr().out)
     listener, *hospitals = found["matrix"]["rows"]
-    # They train in turn, in clear. What was poisoned afterwards is no exact difference of models.
-    assert (listener["updates"], listener["updates_of"]) == (3, 4)
+    # In sequential training each update is the difference of two plaintext models.
+    assert (listener["updates"], listener["updates_of"]) == (4, 4)
     assert {row["models"] for row in hospitals} == {found["matrix"]["models"]}
     assert found["differences"] == []

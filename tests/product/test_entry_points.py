@@ -46,3 +46,12 @@ def test_a_study_from_python_is_the_study_of_the_command(tmp_path, monkeypatch):
     assert again.summary == results.summary
     done = tclearn("study", results.path / "study.yaml", "--resume", "--json")
     assert one_object(done.stdout) == {**results.summary, "study_dir": str(results.path)}
+
+
+def test_an_unexpected_end_of_file_is_not_taken_for_a_verdict(monkeypatch):
+    def truncated(_):
+        raise EOFError("marshal data too short")
+
+    monkeypatch.setattr("tclearn.scenarios.cli.commands.catalog.entries", truncated)
+    with pytest.raises(RuntimeError, match="marshal data too short"):
+        tclearn("list")

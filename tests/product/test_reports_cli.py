@@ -143,7 +143,7 @@ def test_a_run_that_was_killed_is_reported_as_far_as_it_came(copied: Path) -> No
     (copied / "trace.jsonl").write_bytes(trace[: len(trace) // 2])
     done = tclearn("report", "run", cwd=copied.parent)
     assert done.returncode == 0, done.stderr
-    assert "did not come to an end" in done.stdout
+    assert "did not finish" in done.stdout
     page = (copied.parent / "run.report.html").read_text("utf-8")
     assert "tables are written when a run" in page
 
