@@ -58,19 +58,19 @@ class ThresholdClaim(Section):
     """Where thresholds are expected."""
 
     where: Where = Field(default={})
-    """Which of them are meant, by their axes; all if absent."""
+    """The thresholds, selected by axis values; all by default."""
 
     located: Annotated[int, Field(ge=0, le=HOSPITALS_MAX)] | Literal["theory", "never"] | None = (
         None
     )
-    """The greatest number of faulty hospitals with which it holds: a number, what theory says, or
-    that no number breaks it."""
+    """The largest tolerated number of faulty hospitals: a number, `theory`, or `never` if no number
+    breaks the property."""
 
     at_least: Annotated[int, Field(ge=0, le=HOSPITALS_MAX)] | None = None
-    """That it holds with so many."""
+    """A lower bound on the tolerated number."""
 
     at_most: Annotated[int, Field(ge=0, le=HOSPITALS_MAX)] | None = None
-    """That it does not hold with more."""
+    """An upper bound on the tolerated number."""
 
 
 def _form_of_claim(value: object) -> str:
@@ -81,14 +81,14 @@ class OtherCells(Section):
     """Cells that others are compared with."""
 
     where: Where
-    """How they differ from the cells that are compared: axes and values."""
+    """The axis values in which the reference differs from the compared cell."""
 
     of: Line | None = None
     """Their measure; the same if absent."""
 
 
 class Expectation(Section):
-    """One thing that the author expects."""
+    """One expected result."""
 
     thresholds: (
         Annotated[
@@ -98,36 +98,36 @@ class Expectation(Section):
         ]
         | None
     ) = None
-    """Of thresholds: `theory` where theory says something, or more precisely."""
+    """Expected thresholds: `theory` wherever theory predicts one, or explicit values."""
 
     rates: Literal["theory"] | None = None
-    """Of rates: that what was seen goes with theory's exact rate, wherever it says one, with a
-    confidence of 99 % in all cells together."""
+    """Observed rates match the exact theoretical rates, where known, at a joint confidence of 99
+    %."""
 
     means: Literal["theory"] | None = None
     """That every mean of `least_deposit` or `attack_cost` equals its closed form."""
 
     where: Where = Field(default={})
-    """Of cells: which are meant, by their axes; all if absent."""
+    """The cells, selected by axis values; all by default."""
 
     of: Line | None = None
     """The measure: a status by its rate, a number by its mean. If absent it is what the question
     estimates."""
 
     at_least: Bound | None = None
-    """The least it may be."""
+    """The lower bound."""
 
     at_most: Bound | None = None
-    """The most it may be."""
+    """The upper bound."""
 
     less_than: OtherCells | None = None
-    """The cells in which it is greater."""
+    """Reference cells that must have a greater value."""
 
     more_than: OtherCells | None = None
-    """The cells in which it is less."""
+    """Reference cells that must have a smaller value."""
 
     by: Bound | None = None
-    """How much less or more, at least."""
+    """The minimum difference from the reference cells."""
 
     based_on: Literal["estimate", "interval"] = "estimate"
     """Whether the estimate is compared, or the end of its interval that is nearer to the bound."""
