@@ -73,6 +73,9 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "majority-is-not-two-thirds",
         "voting-coalitions",
         "hierarchical-trust",
+        "weighted-votes",
+        "rational-hospitals",
+        "gradual-corruption",
         "liveness",
         "weak-network",
         "adaptive",
@@ -101,6 +104,7 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "peer-review",
     ),
     "Learning": (
+        "task-difficulty",
         "federated-pooled-local",
         "sequential-vs-fedavg",
         "non-iid",
