@@ -46,8 +46,22 @@ with which other sources say so."""
 CHANGED = {
     # A page audits its run.
     ("3c210e3", "report runs/fork *"): {"verdict": ["Audit: INVALID · As expected"]},
+    # The invariant `learning`: three hospitals may lose no round.
+    ("3c210e3", "run *sequential*"): {"status": 1},
+    ("a3abdcc", "run *sequential*"): {"status": 1},
 }
 """Verdicts that differ from those of a release on purpose."""
+LOSING_ROUNDS = {
+    "3c210e3": {"authority-lies"},
+    "a3abdcc": {
+        "authority-lies",
+        "dose-planning",
+        "hidden-poisoner",
+        "masked-colluders",
+        "zkfl-pq-plain",
+    },
+}
+"""Scenarios of a release that violate the later invariant `learning`, and nothing else."""
 REMOVED = {
     "json calibrate environment.scikit-learn",
     "json run environment.scikit-learn",
@@ -58,9 +72,14 @@ REMOVED = {
 
 
 def recorded(release, group):
-    """Status and verdicts of each command of a group."""
+    """Status and verdicts of each command of a group, with the deliberate changes."""
     rows = map(json.loads, (HERE / release / "commands.jsonl").read_text("utf-8").splitlines())
-    return {row.pop("command"): row for row in rows if row.pop("group") == group}
+    found = {row.pop("command"): row for row in rows if row.pop("group") == group}
+    for (changed_since, form), verdicts in CHANGED.items():
+        for line in found:
+            if changed_since == release and fnmatchcase(line, form):
+                found[line] |= verdicts
+    return found
 
 
 def refusal_of(line):
@@ -112,11 +131,7 @@ def test_stored_files_get_the_verdicts_that_their_release_gave(stored):
     for line, found in read_today(stored)[0].items():
         if found["status"] == refusal_of(line):
             continue
-        expected = then[line]
-        for (release, form), verdicts in CHANGED.items():
-            if release == stored.name and fnmatchcase(line, form):
-                expected |= verdicts
-        for key, value in expected.items():
+        for key, value in then[line].items():
             if found.get(key) != value:
                 differing[line, key] = f"{value} then, {found.get(key)} now"
     assert not differing, "\n".join(map(str, differing.items()))
@@ -186,7 +201,11 @@ def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(stored):
 
 def test_the_scenarios_of_a_release_come_out_as_expected(stored, tmp_path):
     files = sorted(stored.glob(f"library/scenarios/{'*' if CAMPAIGN else 'majority-twin'}.yaml"))
-    ends = {each.stem: tclearn("run", each, "--quiet", cwd=tmp_path).returncode for each in files}
+    ends = {}
+    for path in files:
+        losing = path.stem in LOSING_ROUNDS.get(stored.name, ())
+        words = ("--set", "expect.learning=violated") if losing else ()
+        ends[path.stem] = tclearn("run", path, *words, "--quiet", cwd=tmp_path).returncode
     assert set(ends.values()) == {0}, {name: status for name, status in ends.items() if status}
 
 
