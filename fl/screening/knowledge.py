@@ -9,9 +9,8 @@ from contextlib import suppress
 import numpy as np
 
 from tclearn.crypto.errors import HomomorphicError
-from tclearn.crypto.homomorphic.ckks import CkksKey
+from tclearn.crypto.homomorphic.ckks import CkksKey, CkksParameters
 
-from .encrypted import ScorerShape
 from .scorer import Floats
 
 TOLERANCE = 0.01
@@ -19,17 +18,17 @@ TOLERANCE = 0.01
 
 
 def readable(
-    form: ScorerShape, held: Sequence[bytes], truths: Mapping[str, Floats]
+    parameters: CkksParameters, held: Sequence[bytes], truths: Mapping[str, Floats]
 ) -> frozenset[str]:
     """Return the names of the truths that these pieces show.
 
     Args:
-        form: Of the model that is screened with.
+        parameters: Of the encryption.
         held: Everything that somebody made or was handed.
         truths: What is to stay hidden, float64[n] each, in the units of the ciphertexts.
     """
     found = {name for name, truth in truths.items() for each in held if truth.tobytes() in each}
-    for key in _keys(form, held):
+    for key in _keys(parameters, held):
         for piece in held:
             with suppress(HomomorphicError):
                 numbers = key.decrypt(piece)
@@ -41,9 +40,9 @@ def readable(
     return frozenset(found)
 
 
-def _keys(form: ScorerShape, held: Sequence[bytes]) -> list[CkksKey]:
+def _keys(parameters: CkksParameters, held: Sequence[bytes]) -> list[CkksKey]:
     keys = []
     for piece in held:
         with suppress(HomomorphicError):
-            keys.append(CkksKey(form.parameters, piece))
+            keys.append(CkksKey(parameters, piece))
     return keys

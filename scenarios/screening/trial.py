@@ -189,7 +189,7 @@ def _sees(
         "cloud and patient": (*cloud, *patient),
     }
     return {
-        role: tuple(name for name in truths if name in readable(form, pieces, truths))
+        role: tuple(name for name in truths if name in readable(form.parameters, pieces, truths))
         for role, pieces in roles.items()
     }
 

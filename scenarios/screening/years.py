@@ -8,25 +8,20 @@ from typing import Final
 
 import numpy as np
 
-from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey, EvaluationKeys
+from tclearn.crypto.homomorphic.ckks import CkksKey
 from tclearn.fl.cohort import Samples
 from tclearn.fl.cohort.dataset import Features
 from tclearn.fl.model import ModelSpec, initial_weights
-from tclearn.fl.screening.encrypted import LINEAR, form_of
 from tclearn.fl.screening.knowledge import readable
 from tclearn.fl.screening.scorer import Floats, Scorer, scorer_of, scores, with_one
-from tclearn.fl.screening.vault import (
-    Vault,
-    ciphertexts,
-    encrypt_visit,
-    encrypt_weights,
-    opened_visits,
-    owner_of,
-)
+from tclearn.fl.screening.vault import ONE, PARAMETERS, Term, encrypt_weights, plaintexts
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.spec import TrainingSpec
 
 from .people import People
+from .vault.files import ModelFile, ResultFile, SecretKeyFile, read, to_bytes
+from .vault.owner import VaultOwner, Visit, create_vault
+from .vault.store import Vault
 
 TRAINING: Final = TrainingSpec(epochs=20, batch_size=16, learning_rate=0.05)
 PERSONS: Final = 3
@@ -80,7 +75,7 @@ def keep_vaults(
     kept = []
     for person in chosen:
         visits = people.screened.features[people.persons == person]
-        kept.append(_keep(visits, models, Vault(directory / str(person))))
+        kept.append(_keep(visits, models, directory / str(person)))
         advance()
     years = [year for each in kept for year in each.years]
     found = np.concatenate([year.found for year in years])
@@ -93,11 +88,11 @@ def keep_vaults(
         same_class=float(np.mean((found > 0) == (clear > 0))),
         worst_error=float(np.abs(found - clear).max()),
         screening_ms=round(sum(year.spent_ms for year in years) / len(years), 1),
-        visit_bytes=len(years[0].visit),
-        model_bytes=sum(map(len, years[0].weights)),
+        visit_bytes=first.vault.path_of(1).stat().st_size,
+        model_bytes=len(to_bytes(years[0].model)),
         cloud_reads=tuple(sorted(_cloud_reads(first, models[len(first.years) - 1]))),
-        backup_opens=_opens(first, CkksKey(LINEAR, first.key.secret())),
-        opens_without_key=_opens(first, CkksKey(LINEAR)),
+        backup_opens=_opens(first, CkksKey(PARAMETERS, read(SecretKeyFile, first.key).secret)),
+        opens_without_key=_opens(first, CkksKey(PARAMETERS)),
     )
 
 
@@ -105,9 +100,8 @@ def keep_vaults(
 class _Year:
     """A visit was added, and the year's model ran on all visits so far."""
 
-    visit: bytes
-    weights: tuple[bytes, ...]
-    result: bytes
+    model: ModelFile
+    result: ResultFile
     found: Floats
     """The opened scores."""
     clear: Floats
@@ -120,48 +114,52 @@ class _Year:
 class _Kept:
     """The vault of one person after all visits."""
 
-    key: CkksKey
-    evaluation: EvaluationKeys
+    vault: Vault
+    key: Path
     visits: Features
     years: tuple[_Year, ...]
 
 
-def _keep(visits: Features, models: Sequence[Scorer], vault: Vault) -> _Kept:
-    key = CkksKey(LINEAR)
-    public, evaluation = key.public_key(), key.evaluation_keys()
-    owner, evaluator = owner_of(public), CkksEvaluator(LINEAR, evaluation)
+def _keep(visits: Features, models: Sequence[Scorer], folder: Path) -> _Kept:
+    key = folder.with_suffix(".key")
+    vault = create_vault(folder, key)
+    owner, public = VaultOwner(key), vault.public_key()
     years = []
-    for number, scorer in enumerate(models[: len(visits)]):
-        form = form_of(scorer)
-        visit = encrypt_visit(visits[number], number, key, owner)
-        vault.add(visit)
-        weights = encrypt_weights(form, scorer, public)
+    for number, (values, scorer) in enumerate(zip(with_one(visits), models, strict=False)):
+        owner.add(vault, Visit({}, _terms(values)))
+        weights = encrypt_weights(_terms(scorer.plus[0]), public.encryption)
+        model = ModelFile(public.owner, "ill", weights)
         began = time.process_time()
-        result = vault.screen(evaluator, owner, weights)
+        result = vault.screen(model)
         spent_ms = 1000 * (time.process_time() - began)
-        found = opened_visits(form, key, result, number + 1)
-        clear = scores(scorer, visits[: number + 1])
-        years.append(_Year(visit, weights, result, found, clear, spent_ms))
-    return _Kept(key, evaluation, visits, tuple(years))
+        found, clear = np.array(owner.log_odds(result)), scores(scorer, visits[: number + 1])
+        years.append(_Year(model, result, found, clear, spent_ms))
+    return _Kept(vault, key, visits, tuple(years))
+
+
+def _terms(numbers: Floats) -> dict[Term, float]:
+    """Name prepared features, or their weights, by position; the constant is the last."""
+    *features, constant = numbers.tolist()
+    return {ONE: constant} | {Term("value", str(at)): each for at, each in enumerate(features)}
 
 
 def _cloud_reads(kept: _Kept, model: Scorer) -> frozenset[str]:
     """What shows in all that the cloud was handed for one person, or computed."""
-    form, last = form_of(model), kept.years[-1]
-    held = [kept.evaluation.relinearisation, *last.weights, last.result]
-    held += [piece for year in kept.years for piece in ciphertexts(year.visit)]
-    truths = {
-        "record": with_one(kept.visits[:1])[0, :1],
-        "model": model.plus[0, :1] / form.scale,
-        "score": last.clear / form.scale,
-    }
-    return readable(form, held, truths)
+    last, public = kept.years[-1], kept.vault.public_key()
+    held = [public.encryption, public.relinearisation, last.result.scores]
+    held += dict(last.model.weights).values()
+    held += [piece for visit in kept.vault.visits() for _, piece in visit.terms]
+    value, weight = plaintexts(with_one(kept.visits)[0, 0], model.plus[0, 0])
+    truths = {"record": np.array([value]), "model": np.array([weight]), "score": last.clear}
+    return readable(PARAMETERS, held, truths)
 
 
 def _opens(kept: _Kept, key: CkksKey) -> bool:
     """Whether a key opens the last result."""
     last = kept.years[-1]
-    return bool(np.allclose(key.decrypt(last.result)[: len(last.found)], last.found, atol=0.01))
+    return bool(
+        np.allclose(key.decrypt(last.result.scores)[: len(last.found)], last.found, atol=0.01)
+    )
 
 
 def _model_of(people: People, year: int, seed: int) -> Scorer:

@@ -1,17 +1,13 @@
 """Screening: the patient is told what the model says, and nobody else reads it."""
 
-from pathlib import Path
-
 import numpy as np
 import pytest
 
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
 from tclearn.fl.cohort import Samples
-from tclearn.fl.errors import SpecError, VaultError
+from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, as_tensors, initial_weights, logits
 from tclearn.fl.screening.encrypted import (
-    LINEAR,
-    ScorerShape,
     encrypt_model,
     encrypt_record,
     form_of,
@@ -21,13 +17,6 @@ from tclearn.fl.screening.encrypted import (
 )
 from tclearn.fl.screening.knowledge import readable
 from tclearn.fl.screening.scorer import LIMIT, Scorer, scorer_of, scores, with_one
-from tclearn.fl.screening.vault import (
-    Vault,
-    encrypt_visit,
-    encrypt_weights,
-    opened_visits,
-    owner_of,
-)
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
@@ -95,74 +84,9 @@ def test_who_reads_what_is_found_by_trying() -> None:
     key = CkksKey(form.parameters)
     sealed = (encrypt_record(form, record, key), encrypt_model(form, model, key.public_key()))
     truths = {"record": with_one(record[None])[0], "model": packed_model(form, model)}
-    assert readable(form, sealed, truths) == frozenset()
-    assert readable(form, (*sealed, key.public_key()), truths) == frozenset()
-    assert readable(form, (*sealed, key.secret()), truths) == {"record", "model"}
-    assert readable(form, (*sealed, b"x" + truths["record"].tobytes()), truths) == {"record"}
-
-
-class Person:
-    """Somebody with a key and a vault."""
-
-    def __init__(self, directory: Path) -> None:
-        self.key = CkksKey(LINEAR)
-        self.public = self.key.public_key()
-        self.owner = owner_of(self.public)
-        self.vault = Vault(directory)
-
-    def visit(self, number: int, width: int = 9) -> bytes:
-        return encrypt_visit(FEATURES[number, :width], number, self.key, self.owner)
-
-
-@pytest.fixture(scope="module")
-def person(tmp_path_factory: pytest.TempPathFactory) -> Person:
-    """Somebody who came twice."""
-    somebody = Person(tmp_path_factory.mktemp("vault"))
-    for number in range(2):
-        somebody.vault.add(somebody.visit(number))
-    return somebody
-
-
-def screened(person: Person, model: Scorer) -> tuple[ScorerShape, bytes]:
-    form = form_of(model)
-    evaluator = CkksEvaluator(LINEAR, person.key.evaluation_keys())
-    weights = encrypt_weights(form, model, person.public)
-    return form, person.vault.screen(evaluator, person.owner, weights)
-
-
-def test_models_of_later_years_run_on_old_visits(person: Person) -> None:
-    for model in (Scorer(CHANCE.normal(size=(1, 10))), Scorer(CHANCE.normal(size=(1, 10)))):
-        form, result = screened(person, model)
-        found = opened_visits(form, person.key, result, 2)
-        assert found == pytest.approx(scores(model, FEATURES[:2]), abs=0.01)
-
-
-def test_a_backup_opens_a_vault_and_another_key_does_not(person: Person) -> None:
-    model = Scorer(CHANCE.normal(size=(1, 10)))
-    form, result = screened(person, model)
-    again = CkksKey(LINEAR, person.key.secret())
-    expected = scores(model, FEATURES[:2])
-    assert opened_visits(form, again, result, 2) == pytest.approx(expected, abs=0.01)
-    assert np.abs(opened_visits(form, CkksKey(LINEAR), result, 2) - expected).min() > 1
-
-
-def test_a_vault_refuses_what_does_not_belong_to_it(person: Person, tmp_path: Path) -> None:
-    before = sorted(path.read_bytes() for path in person.vault._directory.iterdir())
-    stranger = Person(tmp_path / "other")
-    faults = {
-        "is the vault of another key": stranger.visit(2),
-        "expected visit 3 of 1000, found 2": person.visit(1),
-        "has 9 features, not 4": person.visit(2, width=4),
-        "expected an encrypted visit": b"\x01",
+    assert readable(form.parameters, sealed, truths) == frozenset()
+    assert readable(form.parameters, (*sealed, key.public_key()), truths) == frozenset()
+    assert readable(form.parameters, (*sealed, key.secret()), truths) == {"record", "model"}
+    assert readable(form.parameters, (*sealed, b"x" + truths["record"].tobytes()), truths) == {
+        "record"
     }
-    for sentence, visit in faults.items():
-        with pytest.raises(VaultError, match=sentence):
-            person.vault.add(visit)
-    assert sorted(path.read_bytes() for path in person.vault._directory.iterdir()) == before
-    evaluator = CkksEvaluator(LINEAR, person.key.evaluation_keys())
-    with pytest.raises(VaultError, match="of another key"):
-        person.vault.screen(evaluator, stranger.owner, [b""])
-    with pytest.raises(VaultError, match="the model has 0 features, and "):
-        person.vault.screen(evaluator, person.owner, [b""])
-    with pytest.raises(VaultError, match="has no visits"):
-        stranger.vault.screen(evaluator, stranger.owner, [b""])

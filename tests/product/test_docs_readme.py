@@ -30,7 +30,7 @@ GUIDES = sorted((ROOT / "docs" / "guides").glob("*.md"))
 SHOWN = (
     README,
     *GUIDES,
-    *(ROOT / "docs" / f"{name}.md" for name in ("auditing", "library", "own-code")),
+    *(ROOT / "docs" / f"{name}.md" for name in ("auditing", "library", "own-code", "vault")),
 )
 """The documents whose commands are run."""
 DOCUMENTS = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
