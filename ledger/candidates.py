@@ -18,6 +18,7 @@ from .format.notice import (
     RollBackNotice,
 )
 from .format.protection import MEMBERS_MAX, MEMBERS_MIN
+from .holdings import check_data_statement, unlearning_target
 from .membership import RefusedChange
 from .models import check_known_model
 from .reviewing import check_review
@@ -54,6 +55,7 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
     elif (
         isinstance(candidate, OpinionNotice | RollBackNotice)
         and core.type is not RecordType.REJECTED
+        and not unlearning_target(state.holdings, candidate)
     ):
         check_known_model(state.models, candidate)
     elif isinstance(candidate, QualityNotice) and state.reviews is not None:
@@ -133,6 +135,8 @@ def _check_contributions(
     check_row_counts(
         state.consented, (each for each in candidate.updates if each.author in members)
     )
+    for entry in candidate.updates:
+        check_data_statement(state.holdings, entry)
     excluded = sorted({entry.author for entry in candidate.updates} & state.excluded)
     if excluded:
         raise Violation("BAD_AUTHOR", "authors who are not excluded", ", ".join(excluded))

@@ -14,6 +14,7 @@ from tclearn.crypto.keys.identity import NodeId
 from .body import Body
 from .candidate import EndCandidate, ModelCandidate, UpdateEntry
 from .collection import CollectionCandidate
+from .data_blocks import DATA_STATEMENT
 from .epoch import EpochCandidate
 from .genesis import Genesis
 from .notice import (
@@ -109,6 +110,8 @@ def update_attestation(
         entry.update,
         entry.sample_count,
     ]
+    if entry.data is not None:
+        fields.append(DATA_STATEMENT.write(entry.data))
     if entry.proof is None:
         return Attestation(entry.author, UPDATE_LABEL, fields)
     return Attestation(entry.author, PROVEN_LABEL, [*fields, parent, entry.proof])

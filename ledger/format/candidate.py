@@ -6,6 +6,7 @@ from typing import Annotated
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
+from .data_blocks import DataStatement
 from .model import ModelFile
 from .scalars import Positive
 
@@ -22,6 +23,8 @@ class UpdateEntry:
     """Training samples behind it: its weight in the mean, unless norms are proven."""
     proof: Digest | None = None
     """SHA-256 of the file that proves that it is small; None where the genesis asks for none."""
+    data: DataStatement | None = None
+    """The records behind it; None where the genesis does not keep data in blocks."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,8 @@ def _as_now(core: Map) -> Map:
         later = body.keys() & {"unreleased"}
         if type(norm) is dict:
             later |= norm.keys() & {"adaptive", "search"}
+        if type(data := body.get("data")) is dict:
+            later |= data.keys() & {"blocks"}
         if body.get("protocol") == "own":
             later.add("protocol own")
         if later:

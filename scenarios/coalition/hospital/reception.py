@@ -21,6 +21,7 @@ from tclearn.ledger.format.notice import EvidenceNotice, Notice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.hiding.collecting import check_masked_sum
 from tclearn.ledger.hiding.messages import CollectionFiles
+from tclearn.ledger.holdings import check_data_statement
 from tclearn.ledger.standing import check_row_counts
 from tclearn.ledger.state import ChainState, epoch_of
 
@@ -60,6 +61,7 @@ def _check_row_count(slot: Slot, message: UpdateMessage) -> None:
     if entry.author in committed and entry.sample_count > committed[entry.author]:
         slot.accuse_of_update(message)
     check_row_counts(slot.state.consented, [entry])
+    check_data_statement(slot.state.holdings, entry)
 
 
 def _accuse_of_false_counts(slot: Slot, draft: Draft) -> None:

@@ -66,7 +66,7 @@ class EvidencePool:
         signed = (core_hash(self._genesis.core), *place, entry, message.signature)
         body = self._genesis.core.body
         committed = body.row_counts if isinstance(body, Genesis) else {}
-        if entry.sample_count > committed.get(entry.author, 0):
+        if committed and entry.sample_count > committed.get(entry.author, 0):
             self._keep(entry.author, FalseRowCount(*signed))
         else:
             self._keep(entry.author, FalseProof(*signed, message.proof))

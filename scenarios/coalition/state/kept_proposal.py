@@ -18,6 +18,7 @@ from tclearn.ledger.format.block import decode_block, encode_block
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.codec import codec
 from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.data_blocks import DataStatement
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX
 from tclearn.ledger.format.scalars import Positive
@@ -41,6 +42,7 @@ class _Shown:
     sample_count: Positive
     signature: bytes
     delta: Annotated[bytes, range(SHOWN_SIZE_MAX + 1)]
+    data: DataStatement | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +68,7 @@ def write_proposal(signed: Signed[Statement], draft: Draft) -> bytes:
             sample_count=each.entry.sample_count,
             signature=each.signature,
             delta=each.delta,
+            data=each.entry.data,
         )
         for each in shown
     )
@@ -113,5 +116,5 @@ def _files(updates: Sequence[UpdateEntry], blobs: Blobs) -> tuple[bytes, ...]:
 
 
 def _message(slot: int, base: Digest, shown: _Shown) -> UpdateMessage:
-    entry = UpdateEntry(shown.author, shown.update, shown.sample_count)
+    entry = UpdateEntry(shown.author, shown.update, shown.sample_count, data=shown.data)
     return UpdateMessage(slot, base, entry, shown.delta, shown.signature)

@@ -13,6 +13,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.codec import codec
+from tclearn.ledger.format.data_blocks import DataStatement
 from tclearn.ledger.format.scalars import Positive
 from tclearn.ledger.storage.stores import Blobs
 
@@ -30,6 +31,7 @@ class _Part:
     proof: Digest
     payload: Digest
     payload_signature: bytes
+    data: DataStatement | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +64,7 @@ def write_sum(
             proof=blobs.put(part.proof),
             payload=blobs.put(part.payload),
             payload_signature=part.payload_signature,
+            data=part.entry.data,
         )
         for part in parts
     )
@@ -91,7 +94,7 @@ def read_sum(
     parts = [
         Contribution(
             None,
-            UpdateEntry(each.author, each.update, each.sample_count, each.proof),
+            UpdateEntry(each.author, each.update, each.sample_count, each.proof, each.data),
             each.signature,
             blobs.get(each.proof),
             blobs.get(each.payload),

@@ -29,6 +29,7 @@ from tclearn.ledger.format.checkpoint import (
     Cosignature,
 )
 from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.data_blocks import DATA_STATEMENT
 from tclearn.ledger.format.notice import EvidenceNotice, Notice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.wire import Checks, Purpose, WireMessage
@@ -181,7 +182,8 @@ class UpdateMessage(WireMessage):
         """Bytes on the wire: digests and integers beside the update and its signatures."""
         proven = len(self.proof) + len(self.payload) + len(self.pledge)
         signed = len(self.signature) + len(self.payload_signature)
-        return len(self.delta) + signed + 2 * len(self.base) + 32 + proven
+        data = 0 if self.entry.data is None else len(encode(DATA_STATEMENT.write(self.entry.data)))
+        return len(self.delta) + signed + 2 * len(self.base) + 32 + proven + data
 
     @property
     def author(self) -> NodeId:

@@ -1,0 +1,79 @@
+"""Commitments to blocks of patient records. `ledger.holdings` has their rules.
+
+Source: docs/ledger-format.md; Macq 2021 (learning sets are blocks of data, committed before use).
+"""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Annotated, Final
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.merkle import leaf_hash, merkle_root
+
+from .codec import codec
+from .scalars import Positive
+
+COUNT_STEP: Final = 10
+"""Counts of rows and patients are rounded up to a multiple of this."""
+DATA_BLOCKS_MAX: Final = 512
+"""Blocks of one hospital, and of G."""
+SALT_SIZE: Final = 16
+"""Bytes of the salt of a leaf."""
+
+
+@dataclass(frozen=True, slots=True)
+class DataBlock:
+    """Records that arrived together, as they were on arrival."""
+
+    number: Annotated[int, range(DATA_BLOCKS_MAX)]
+    """0 for the block of the genesis."""
+    root: Digest
+    """The `salted_root` of its records."""
+    rows: int
+    """Rounded up to tens."""
+    patients: int
+    """Rounded up to tens."""
+    quality: Annotated[int, range(101)]
+    """The owner's own measure, in percent."""
+
+
+@dataclass(frozen=True, slots=True)
+class DataStatement:
+    """What a hospital signs about its data with each update."""
+
+    root: Digest
+    """The `salted_root` of the records behind the update, with new salts in every round."""
+    new: tuple[Annotated[DataBlock, list], ...] = ()
+    """Blocks that have arrived. Only later updates may be trained on them."""
+    global_votes: tuple[Annotated[DataBlock, list], ...] = ()
+    """Blocks that it votes to add to G."""
+
+
+DATA_STATEMENT = codec(DataStatement)
+
+
+@dataclass(frozen=True, slots=True)
+class FirstBlocks:
+    """The blocks of the genesis."""
+
+    hospitals: Mapping[NodeId, Annotated[DataBlock, list]]
+    """The training records of each hospital, including those that join later."""
+    global_set: Annotated[DataBlock, "global", list]
+    """G."""
+    rounds_per_year: Positive | None = None
+    """The coalition's calendar, if it has one."""
+
+
+def rounded_count(count: int) -> int:
+    """A count as the ledger states it."""
+    return -(-count // COUNT_STEP) * COUNT_STEP
+
+
+def salted_root(records: Iterable[tuple[Digest, str]], salts: bytes) -> Digest:
+    """The Merkle root over records, each a digest and a patient's id, with one salt for each."""
+    leaves = [
+        leaf_hash(salts[at * SALT_SIZE : (at + 1) * SALT_SIZE] + record + patient.encode())
+        for at, (record, patient) in enumerate(records)
+    ]
+    return merkle_root(leaves)

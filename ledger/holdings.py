@@ -1,0 +1,137 @@
+"""The blocks of data that a chain has recorded, the vote on G, and where unlearning starts.
+
+Statements travel with updates and take effect with the record of their model, accepted or not. A
+block is therefore on the ledger one round before the first update that may use it.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from tclearn.consensus.quorums.sets import QuorumSet, greatest_quorum
+from tclearn.crypto.keys.identity import NodeId
+
+from .errors import Violation
+from .format.block import Core, RecordType
+from .format.body import Body
+from .format.candidate import ModelCandidate, UpdateEntry
+from .format.data_blocks import COUNT_STEP, DataBlock, FirstBlocks
+from .format.notice import RollBackNotice
+from .models import AcceptedModel
+
+UNLEARNING: Final = "unlearning"
+"""The reason of a rollback to the last model before a block of its author."""
+
+
+@dataclass(frozen=True, slots=True)
+class RecordedBlock:
+    """A block of data on the chain."""
+
+    block: DataBlock
+    height: int
+    """The record that has it."""
+    before: AcceptedModel
+    """The last ancestor of the current model that cannot depend on it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Holdings:
+    """The data of a coalition, as far as its chain knows them."""
+
+    hospitals: Mapping[NodeId, tuple[RecordedBlock, ...]]
+    """The blocks that each hospital may train on, in order."""
+    global_set: tuple[RecordedBlock, ...]
+    """The blocks of G, in order."""
+    votes: Mapping[NodeId, tuple[DataBlock, ...]]
+    """The blocks that each hospital last voted to add to G."""
+
+    @property
+    def row_counts(self) -> Mapping[NodeId, int]:
+        """The most rows that an update of each hospital may claim."""
+        return {
+            node: sum(each.block.rows for each in blocks) for node, blocks in self.hospitals.items()
+        }
+
+
+def first_holdings(blocks: FirstBlocks | None, model: AcceptedModel) -> Holdings | None:
+    """The holdings of a genesis; None if it does not keep data in blocks."""
+    if blocks is None:
+        return None
+    hospitals = {node: (RecordedBlock(each, 0, model),) for node, each in blocks.hospitals.items()}
+    return Holdings(hospitals, (RecordedBlock(blocks.global_set, 0, model),), {})
+
+
+def check_data_statement(holdings: Holdings | None, entry: UpdateEntry) -> None:
+    """Check that an update continues its author's blocks, and has only rounded counts.
+
+    Raises:
+        Violation: ``BAD_DATA``.
+    """
+    said = entry.data
+    if holdings is None and said is None:
+        return
+    if holdings is None or said is None:
+        expected, found = ("a", "none") if said is None else ("no", "one")
+        raise Violation("BAD_DATA", f"{expected} data statement of {entry.author}", found)
+    own = holdings.hospitals.get(entry.author, ())
+    for blocks, known in ((said.new, own), (said.global_votes, holdings.global_set)):
+        for number, block in enumerate(blocks, len(known)):
+            if block.number != number:
+                raise Violation("BAD_DATA", f"block {number} next", f"block {block.number}")
+    stated = (*said.new, *said.global_votes)
+    for count in (entry.sample_count, *(n for each in stated for n in (each.rows, each.patients))):
+        if count % COUNT_STEP:
+            raise Violation("BAD_DATA", f"counts of {entry.author} rounded to tens", str(count))
+
+
+def unlearning_target(holdings: Holdings | None, body: Body) -> AcceptedModel | None:
+    """The model that a valid request to unlearn goes back to, however old; else None."""
+    if holdings is None or not isinstance(body, RollBackNotice) or body.reason != UNLEARNING:
+        return None
+    named = body.height, body.model
+    models = (each.before for each in holdings.hospitals.get(body.author, ()))
+    return next((each for each in models if (each.height, each.model.tensors) == named), None)
+
+
+def holdings_after(
+    holdings: Holdings, core: Core, model: AcceptedModel, trust: Mapping[NodeId, QuorumSet]
+) -> Holdings:
+    """The holdings after a record, given the current model after it and the members' trust."""
+    if core.type is RecordType.ROLL_BACK:
+        rewound = {node: _rewound(each, model) for node, each in holdings.hospitals.items()}
+        return Holdings(rewound, _rewound(holdings.global_set, model), holdings.votes)
+    if not isinstance(core.body, ModelCandidate):
+        return holdings
+    hospitals, votes = dict(holdings.hospitals), dict(holdings.votes)
+    for entry in core.body.updates:
+        if entry.data is None:
+            continue
+        new = (RecordedBlock(each, core.height, model) for each in entry.data.new)
+        hospitals[entry.author] = (*hospitals.get(entry.author, ()), *new)
+        votes[entry.author] = entry.data.global_votes
+    global_set = holdings.global_set
+    while block := _elected(len(global_set), votes, trust):
+        global_set = (*global_set, RecordedBlock(block, core.height, model))
+    return Holdings(hospitals, global_set, votes)
+
+
+def _rewound(blocks: Sequence[RecordedBlock], model: AcceptedModel) -> tuple[RecordedBlock, ...]:
+    """After a rollback, training restarts from `model` with all blocks that came after it."""
+    return tuple(
+        replace(each, before=model) if each.before.height > model.height else each
+        for each in blocks
+    )
+
+
+def _elected(
+    number: int, votes: Mapping[NodeId, Sequence[DataBlock]], trust: Mapping[NodeId, QuorumSet]
+) -> DataBlock | None:
+    """The block of G with this number for which a quorum of the members has voted."""
+    voters: dict[DataBlock, set[NodeId]] = {}
+    for node in sorted(votes.keys() & trust.keys()):
+        for block in votes[node]:
+            if block.number == number:
+                voters.setdefault(block, set()).add(node)
+    return next(
+        (each for each, by in voters.items() if greatest_quorum(frozenset(by), trust)), None
+    )
