@@ -26,13 +26,13 @@ class NoticeSection(Section):
     """What every notice has."""
 
     hospital: NodeId
-    """The hospital that it is about, which asks for it."""
+    """The requesting hospital."""
 
     from_round: Round
-    """The round from which on it asks, until the coalition has decided."""
+    """The first round of the request; it is repeated until the coalition decides."""
 
     reason: Annotated[Line, Field(max_length=REASON_MAX)] = ""
-    """Why, in a few words; it stands on the ledger."""
+    """A reason of at most 200 characters, recorded on the ledger."""
 
     against: Annotated[tuple[NodeId, ...], Listed] = ()
     """The hospitals that vote against it."""
@@ -42,8 +42,8 @@ class Changing(NoticeSection):
     """A notice after which other hospitals decide, or trust others."""
 
     quorum_sets: Mapping[str, QuorumSetSection] = Field(default={})
-    """The quorum set of each member after it, or of every other one under `default`; whoever has
-    neither keeps its own. With the rule `quorum-sets` only."""
+    """With the rule `quorum-sets`, new quorum sets by member or under `default`; other members keep
+    theirs."""
 
 
 class Join(Changing):
@@ -57,22 +57,22 @@ class Leave(Changing):
     """A member leaves."""
 
     kind: Literal["leave"]
-    """The hospital is no member any more; it reads the ledger on."""
+    """The hospital leaves the coalition, and can still read the ledger."""
 
 
 class Rotate(NoticeSection):
     """A member changes its key."""
 
     kind: Literal["rotate"]
-    """The hospital votes with a new key, which its old one signs for."""
+    """The hospital changes its key, and signs the request with the old one."""
 
 
 class Replace(NoticeSection):
     """A member that has lost its key gets a new one."""
 
     kind: Literal["replace"]
-    """The hospital has lost its key and decides nothing until the others have voted for its new
-    one, which they were told outside the ledger."""
+    """The hospital has lost its key. The others learn the new key outside the ledger and vote on
+    it."""
 
 
 class Trust(Changing):
@@ -103,18 +103,18 @@ class RollBack(NoticeSection):
     """A hospital judges the accepted models again, and asks to go back from a bad one."""
 
     kind: Literal["roll-back"]
-    """The hospital judges the models in use again, on G and on its own L, and asks to go back to
-    the one before the first that it would not have accepted."""
+    """The hospital validates the accepted models again on G and L, and requests a rollback to
+    before the first that fails."""
 
 
 class Opinion(NoticeSection):
     """An expert's opinion of the model in force."""
 
     kind: Literal["opinion"]
-    """The hospital's experts rate the model in force."""
+    """The hospital's experts rate the current model."""
 
     rating_ppm: FractionPpm | None = Field(default=None, alias="rating")
-    """What they say; the model's score on the hospital's own L if absent."""
+    """The rating; by default the model's score on the hospital's L."""
 
 
 Notice: TypeAlias = Annotated[

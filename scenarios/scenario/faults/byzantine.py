@@ -80,10 +80,10 @@ class Twin(BaseFault):
     byzantine = once = True
 
     kind: Literal["twin"]
-    """A second node runs under the hospital's key; a partition gives the two their sides."""
+    """A second, unmodified node runs with the hospital's key; a partition can separate the two."""
 
     hospital: NodeId
-    """The hospital that is twinned; the second instance is named `<hospital>/twin`."""
+    """The faulty hospital."""
 
 
 class Equivocate(BaseFault):
@@ -93,21 +93,21 @@ class Equivocate(BaseFault):
     stage = 0
 
     kind: Literal["equivocate"]
-    """The second half of its peers, by name, hears the opposite of what the first half hears."""
+    """The hospital tells the second half of its peers, by name, the opposite of what it tells the
+    first."""
 
     hospital: NodeId
-    """The hospital that has two faces."""
+    """The faulty hospital."""
 
     what: What = "statement"
-    """Turns its verdicts around, or puts another value of the slot into its other statements: into
-    all of them, or into those of one kind, such as `vote`, `view-commit` or, of a protocol of your
-    own, one of its phases."""
+    """The contradictory messages: `verdict`, every other `statement`, or one kind or phase such as
+    `vote`."""
 
     from_round: Round = 1
-    """The first round in which it does."""
+    """The first round of the fault."""
 
     until_round: Round | None = None
-    """The last round in which it does; the last of the run if absent."""
+    """The last round of the fault; by default the last of the run."""
 
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
         kinds = (kind_of(statement), "" if isinstance(statement, Verdict) else "statement")
@@ -130,20 +130,19 @@ class Slices(BaseFault):
     stage = 1
 
     kind: Literal["slices"]
-    """The hospital's statements claim a quorum set that is not its own (SCP only: the statements
-    of the other protocols claim none)."""
+    """The hospital announces a false quorum set; only SCP uses such announcements."""
 
     hospital: NodeId
-    """The hospital that lies."""
+    """The faulty hospital."""
 
     threshold: Annotated[int, Field(ge=1)] = 1
-    """How many of the validators it says it needs."""
+    """The announced threshold."""
 
     validators: _Hospitals = ()
-    """Whom it says it trusts; itself alone if absent."""
+    """The announced validators; by default the hospital alone."""
 
     to: _Hospitals = ()
-    """The hospitals that hear the lie; all of them if absent."""
+    """The hospitals that receive the lie. By default all do, and the hospital also acts on it."""
 
     def claimed(self, receiver: str) -> QuorumSet | None:
         """Return the false quorum set that a receiver hears; None if it hears the true one."""
@@ -174,10 +173,10 @@ class Bias(BaseFault):
     """The hospital gives the same verdict on every candidate."""
 
     hospital: NodeId
-    """The hospital that does."""
+    """The faulty hospital."""
 
     verdict: Literal["accept", "reject"]
-    """What it says."""
+    """The verdict on every candidate."""
 
 
 class Collude(BaseFault):
@@ -186,11 +185,10 @@ class Collude(BaseFault):
     byzantine = True
 
     kind: Literal["collude"]
-    """The hospitals accept what any of them proposes, poisoned or not, whatever their data say. Of
-    hidden updates they say what clears each other."""
+    """The hospitals accept each other's candidates, and cover for each other in disputes."""
 
     hospitals: Annotated[tuple[NodeId, ...], Listed, Field(min_length=1, max_length=LIARS_MAX)]
-    """The hospitals that hold together."""
+    """The colluding hospitals."""
 
     @property
     def subjects(self) -> tuple[NodeId, ...]:
@@ -207,20 +205,20 @@ class Frame(BaseFault):
     requires = (("kind", "fedavg"), ("kind", "plaintext updates"))
 
     kind: Literal["frame"]
-    """Where the hospital leads a round, it leaves out every update but the victim's, and proposes a
-    useless model beside it; with the scheme `fedavg` only."""
+    """As the leader of a `fedavg` round, the hospital proposes a useless model with only the
+    victim's signed update."""
 
     hospital: NodeId
-    """The hospital that does."""
+    """The faulty hospital."""
 
     victim: NodeId
-    """The hospital whose update it uses."""
+    """The framed hospital."""
 
     from_round: Round = 1
-    """The first round in which it does."""
+    """The first round of the fault."""
 
     until_round: Round | None = None
-    """The last round in which it does; the last of the run if absent."""
+    """The last round of the fault; by default the last of the run."""
 
     def check(self, run: FaultContext) -> Iterator[Break]:
         yield from unknown_hospital(("victim",), self.victim, run.hospitals)
@@ -235,17 +233,17 @@ class Miscount(BaseFault):
     requires = (("kind", "secure aggregation"),)
 
     kind: Literal["miscount"]
-    """With `masking`, the hospital signs a sum that is off by one unit where it leads a round.
-    Under a joint key it gives others false parts of decryptions."""
+    """With `masking`, the hospital as leader signs a sum that is off by one. With threshold
+    encryption it sends false decryption shares."""
 
     hospital: NodeId
-    """The hospital that does."""
+    """The faulty hospital."""
 
     from_round: Round = 1
-    """The first round in which it does."""
+    """The first round of the fault."""
 
     until_round: Round | None = None
-    """The last round in which it does; the last of the run if absent."""
+    """The last round of the fault; by default the last of the run."""
 
 
 class Mutate(BaseFault):
@@ -258,19 +256,19 @@ class Mutate(BaseFault):
     """Some of the hospital's messages differ in one field from what the protocol says."""
 
     hospital: NodeId
-    """The hospital whose messages change."""
+    """The faulty hospital."""
 
     field: Line = ANY_FIELD
-    """The field that is changed, such as `value` or `ballot`; one by chance if absent."""
+    """The changed field, such as `value` or `ballot`; by default a random one."""
 
     probability_ppm: FractionPpm = Field(default=given("10 %"), alias="probability")
     """The fraction of its messages that change, drawn for each receiver."""
 
     from_round: Round = 1
-    """The first round in which they do."""
+    """The first round of the fault."""
 
     until_round: Round | None = None
-    """The last round in which they do; the last of the run if absent."""
+    """The last round of the fault; by default the last of the run."""
 
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement:
         from ..streams import stream_seed  # loads numpy
@@ -299,21 +297,19 @@ class OwnLie(BaseFault):
     stage = 3
 
     kind: Literal["own"]
-    """The hospital sends what a function of your own says: `kind: mine.py` is short for
-    `kind: own` with `file: mine.py`."""
+    """Your own code decides what the hospital sends; `kind: mine.py` is the short form."""
 
     hospital: NodeId
-    """The hospital that lies."""
+    """The faulty hospital."""
 
     file: Annotated[str, AfterValidator(checked_reference)]
-    """The path of the Python file, with a function `lie`, or with a class `Adversary` that may hold
-    as many hospitals at once as there are faults of it: those that they name, or others."""
+    """The Python file, with a function `lie` or a class `Adversary`."""
 
     from_round: Round = 1
-    """The first round in which it does."""
+    """The first round of the fault."""
 
     until_round: Round | None = None
-    """The last round in which it does; the last of the run if absent."""
+    """The last round of the fault; by default the last of the run."""
 
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
         lie = own(self.file, "lie")
@@ -327,15 +323,14 @@ class Split(BaseFault):
     """The strongest attack on agreement: a computed splitting set, with power over the network."""
 
     kind: Literal["split"]
-    """A smallest set of hospitals that can split the others is twinned, and the network cut so that
-    two quorums meet only in them."""
+    """A minimal splitting set is twinned, and the network is partitioned so that two quorums share
+    only these twins."""
 
     faulty: Annotated[int, Field(ge=1, le=LIARS_MAX)] | None = None
-    """The most hospitals it may use; as many as it takes if absent. With fewer than it takes it
-    does the most it can, and nothing forks."""
+    """The largest number of twins; by default as many as a fork needs."""
 
     hospitals: _Hospitals | None = None
-    """In the place of `faulty`: the hospitals that lie, whether or not they can split the rest."""
+    """The twinned hospitals, instead of `faulty`; they need not be a splitting set."""
 
     def check(self, run: FaultContext) -> Iterator[Break]:
         yield from distinct_names("hospitals", self.hospitals or (), run.hospitals)

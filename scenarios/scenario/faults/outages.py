@@ -44,19 +44,19 @@ class Partition(BaseFault):
     """Disjoint groups of instances; an instance in none of them still reaches all."""
 
     start_us: DurationUs = Field(default=given("0 s"), alias="start")
-    """When the network falls apart."""
+    """The time at which the partition begins."""
 
     heal_us: HealUs = Field(default=given("never"), alias="heal")
-    """When it is whole again, or `never`; required, unless it falls apart in rounds."""
+    """The time at which it heals; required unless rounds are given."""
 
     from_round: Round | None = None
-    """In the place of times: the first round whose messages between the groups are stopped."""
+    """The first partitioned round, instead of times."""
 
     until_round: Round | None = None
-    """The last such round; without it they are stopped to the end of the run."""
+    """The last round of the fault; by default the last of the run."""
 
     drop: bool = False
-    """Whether messages between the groups are lost instead."""
+    """Whether messages between the groups are dropped instead of delayed."""
 
     @property
     def loses_messages(self) -> bool:
@@ -92,22 +92,23 @@ class Firewall(BaseFault):
     """Some instances cannot send to others in some rounds."""
 
     kind: Literal["firewall"]
-    """What the senders send the receivers in some rounds does not arrive."""
+    """Messages from the senders to the receivers are blocked."""
 
     senders: Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
-    """The instances whose messages are stopped."""
+    """The sending instances."""
 
     receivers: Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
-    """The instances that they are stopped from."""
+    """The receiving instances."""
 
     from_round: Round = 1
-    """The first round whose messages are stopped."""
+    """The first round of the fault."""
 
     until_round: Round | None = None
-    """The last round whose messages are stopped; without it they are to the end of the run."""
+    """The last round of the fault; by default the last of the run."""
 
     drop: bool = True
-    """Whether they are lost, or arrive after the first message of a later round."""
+    """Whether blocked messages are dropped, or arrive after the sender's first message of a later
+    round."""
 
     @property
     def loses_messages(self) -> bool:
@@ -127,16 +128,16 @@ class Delay(BaseFault):
     """Everything that the hospital sends is delayed."""
 
     hospital: NodeId
-    """The hospital whose messages are delayed, and those of its twin."""
+    """The faulty hospital."""
 
     extra_us: PositiveDurationUs = Field(alias="extra")
-    """How much longer each message takes."""
+    """The additional delay of each message; several delays add up."""
 
     from_round: Round = 1
-    """The first round whose messages are delayed."""
+    """The first round of the fault."""
 
     until_round: Round | None = None
-    """The last round whose messages are delayed; without it they are to the end of the run."""
+    """The last round of the fault; by default the last of the run."""
 
 
 class Crash(BaseFault):
@@ -145,16 +146,16 @@ class Crash(BaseFault):
     once = True
 
     kind: Literal["crash"]
-    """The hospital stops: it neither sends nor receives, and forgets all that it did not sign."""
+    """The hospital stops, and loses all state that is not on its disk."""
 
     hospital: NodeId
-    """The hospital that stops."""
+    """The faulty hospital."""
 
     at_us: DurationUs = Field(alias="at")
-    """When it stops."""
+    """The time of the crash."""
 
     recover_us: HealUs = Field(default=given("never"), alias="recover")
-    """When it runs again, with its ledger and what it had signed, or `never`."""
+    """The time of the restart, counted from the start of the run."""
 
     @property
     def stops(self) -> bool:
@@ -178,10 +179,10 @@ class Silence(BaseFault):
     """The hospital receives but sends nothing."""
 
     hospital: NodeId
-    """The hospital that is silent."""
+    """The faulty hospital."""
 
     from_round: Round = 1
-    """The first round in which it sends nothing."""
+    """The first round of the fault."""
 
     @property
     def stops(self) -> bool:
