@@ -29,7 +29,7 @@ faulty:
   fault: {kind: silence}      # each kind of leader sets its own
   placement: leaders
 
-question: {kind: threshold, of: termination}
+question: {kind: threshold, of: termination, level: 50 %}    # the median run decides in time
 replications: 40
 batch: 5
 

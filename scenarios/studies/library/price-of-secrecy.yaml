@@ -32,7 +32,7 @@ question: {kind: mean, of: test_score}
 replications: 3
 batch: 1
 
-# Written before the study ran. A bound holds a loud attack as well as robust rules do. It lets a quiet one through
+# A bound holds a loud attack as well as robust rules do. It lets a quiet one through
 # that admission refuses. Hidden rounds take two slots, and so longer than proven ones in clear.
 expect:
   - {where: {updates: ['clear, robust rules', 'clear, proven', 'hidden, proven'], attack: turned update x20}, at_least: 85 %}
