@@ -100,7 +100,7 @@ class Exploration:
             self.show(f"{done.runs:,} runs, {done.states:,} states", done.runs, limit.cases)
             if run.violation is not None:
                 self.show("minimising the counterexample", done.runs, limit.cases)
-                self.found = minimised(testbed, run.schedule(), run.violation)
+                self.found = minimised(testbed, run.schedule(), run.violation, self.stop)
 
     def search_systematic(self, systematic: SystematicSearch, limit: Limit) -> None:
         """Run the systematic search; a limit on cases counts its states."""

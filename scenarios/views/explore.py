@@ -179,7 +179,8 @@ class ExplorationView:
     def _covered(self, done: Exploration, faulty: int, bounds: Bounds | None) -> Iterator[str]:
         hospitals = plural(len(self.testbed.hospitals), "hospital")
         if (runs := done.guided) is not None:
-            yield f"{plural(runs.runs, 'guided run')}: {hospitals}, {plural(faulty, 'liar')}"
+            liars = plural(min(faulty, len(self.testbed.hospitals) - 1), "liar")
+            yield f"{runs.runs:,} guided run{'s' * (runs.runs != 1)}: {hospitals}, {liars}"
             yield (
                 f"  {runs.distinct:,} distinct, {runs.later_rounds:,} beyond the first view or "
                 f"ballot, {runs.undecided:,} without a decision"

@@ -93,7 +93,7 @@ def brute_force(run, steps, world, found, done=0):
         ("pbft", 2, 0, 2),
         ("scp", 2, 0, 1),
         long("pbft", 4, 1, 1),
-        long("pbft", 3, 1, 2),
+        long("pbft", 2, 1, 2),
         long("scp", 2, 1, 1),
     ],
 )

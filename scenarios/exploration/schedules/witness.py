@@ -1,6 +1,6 @@
 """Minimises a schedule that shows a violation, and describes it move by move."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from tclearn.consensus.messages import Input, Justified, Receive, TimerExpired
@@ -16,11 +16,24 @@ from .execution import Execution, Testbed, execute
 from .replica import Replica
 from .schedule import LIAR, Action, Move, Schedule
 
+_REPLAYED_MAX = 500_000
+"""Moves that are replayed to minimise one schedule; only large coalitions need more."""
 
-def minimised(testbed: Testbed, schedule: Schedule, violation: Violation) -> Found[Schedule]:
-    """Remove moves as long as the same property is violated."""
+
+def minimised(
+    testbed: Testbed,
+    schedule: Schedule,
+    violation: Violation,
+    stop: Callable[[], bool] = lambda: False,
+) -> Found[Schedule]:
+    """Remove moves as long as the same property is violated, or until `stop`."""
+    replayed = 0
 
     def violates(moves: tuple[Move, ...]) -> bool:
+        nonlocal replayed
+        replayed += len(moves)
+        if replayed > _REPLAYED_MAX or stop():
+            return False
         try:
             found = execute(testbed, replace(schedule, moves=moves)).violation
         except OwnCodeError:
