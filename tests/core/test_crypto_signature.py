@@ -462,8 +462,9 @@ def test_liboqs_python_never_gets_to_download_anything(tmp_path: Path) -> None:
     code = (
         "import ctypes.util, pathlib, pkgutil, sys\n"
         "ctypes.util.find_library = lambda name: None\n"
-        "import tclearn.crypto, crypto.keys.signature\n"
-        "for module in pkgutil.iter_modules(crypto.__path__): __import__(f'crypto.{module.name}')\n"
+        "import tclearn.crypto.keys.signature, tclearn.crypto as crypto\n"
+        "for module in pkgutil.iter_modules(crypto.__path__):\n"
+        "    __import__(f'tclearn.crypto.{module.name}')\n"
         "statuses = crypto.keys.signature.providers()\n"
         "assert not statuses[0].available, statuses\n"
         "assert not any(name == 'oqs' or name.startswith('oqs.') for name in sys.modules)\n"
