@@ -16,7 +16,7 @@ from tclearn.fl.validate import evaluate
 from ..errors import ScenarioError
 from ..screening.people import People
 from ..screening.years import TRAINING
-from .six_steps import Parties, ProtocolStep
+from .six_steps import ClassicalStep, Parties
 
 SOURCES: Final = tuple(f"source-{number}" for number in range(1, 6))
 """The data sources; tampering hits the last one."""
@@ -28,7 +28,7 @@ _BATCH_ROWS: Final = 32
 class StepResult:
     """One of the six steps."""
 
-    step: ProtocolStep
+    step: ClassicalStep
     """Which one."""
     size_bytes: int
     """What it sent, over all sources."""
@@ -57,7 +57,7 @@ class ClassicalRun:
 
 
 def run_classical(
-    people: People, parties: Parties, seed: int, tampered: ProtocolStep | None = None
+    people: People, parties: Parties, seed: int, tampered: ClassicalStep | None = None
 ) -> ClassicalRun:
     """Send the records of a cohort to the learner, train, and try tampering with every step.
 
@@ -74,15 +74,15 @@ def run_classical(
     weights = train(spec, initial_weights(spec, seed), samples, TRAINING, seed)
     model = to_bytes(weights)
     sizes = _sizes(parties, wire, model)
-    trials = {step: _trial(parties, batches, model, step) for step in ProtocolStep}
+    trials = {step: _trial(parties, batches, model, step) for step in ClassicalStep}
 
     def recorder_reads(*, breaks_x25519: bool) -> int:
         read = (parties.eavesdrop(each, breaks_x25519=breaks_x25519) for each in wire)
         return sum(len(_samples(each, width)) for each in read if each)
 
     return ClassicalRun(
-        steps=tuple(StepResult(step, sizes[step], trials[step]) for step in ProtocolStep),
-        refused=trials[ProtocolStep.MODEL] if tampered is ProtocolStep.MODEL else refused,
+        steps=tuple(StepResult(step, sizes[step], trials[step]) for step in ClassicalStep),
+        refused=trials[ClassicalStep.MODEL] if tampered is ClassicalStep.MODEL else refused,
         test_score=evaluate(spec, weights, people.screened, "accuracy"),
         records=count,
         learner_reads=len(samples),
@@ -92,7 +92,7 @@ def run_classical(
 
 
 def _transfer(
-    parties: Parties, batches: Mapping[str, Sequence[bytes]], tampered: ProtocolStep | None
+    parties: Parties, batches: Mapping[str, Sequence[bytes]], tampered: ClassicalStep | None
 ) -> tuple[list[Delivery], list[bytes], str | None]:
     """Steps I to V: what the sources sent, what the learner accepted, and why not all of it."""
     wire, received, refused = list[Delivery](), list[bytes](), None
@@ -107,7 +107,7 @@ def _transfer(
 
 
 def _trial(
-    parties: Parties, batches: Mapping[str, Sequence[bytes]], model: bytes, step: ProtocolStep
+    parties: Parties, batches: Mapping[str, Sequence[bytes]], model: bytes, step: ClassicalStep
 ) -> str | None:
     """Take all steps for one source while one of them is tampered with; the refusal, if any."""
     try:
@@ -118,16 +118,16 @@ def _trial(
     return None
 
 
-def _sizes(parties: Parties, wire: Sequence[Delivery], model: bytes) -> dict[ProtocolStep, int]:
+def _sizes(parties: Parties, wire: Sequence[Delivery], model: bytes) -> dict[ClassicalStep, int]:
     batches = [batch for each in wire for batch in each.batches]
     signed = parties.publish(model, None)
     return {
-        ProtocolStep.CERTIFICATE: len(parties.broadcast) * len(SOURCES),
-        ProtocolStep.SESSION_KEY: sum(len(each.wrapped_key) for each in wire),
-        ProtocolStep.BATCH: sum(len(each.sealed) for each in batches),
-        ProtocolStep.HASH: sum(len(each.digest) for each in batches),
-        ProtocolStep.SIGNATURE: sum(len(each.signature) for each in batches),
-        ProtocolStep.MODEL: len(signed.model + signed.digest + signed.signature),
+        ClassicalStep.CERTIFICATE: len(parties.broadcast) * len(SOURCES),
+        ClassicalStep.SESSION_KEY: sum(len(each.wrapped_key) for each in wire),
+        ClassicalStep.BATCH: sum(len(each.sealed) for each in batches),
+        ClassicalStep.HASH: sum(len(each.digest) for each in batches),
+        ClassicalStep.SIGNATURE: sum(len(each.signature) for each in batches),
+        ClassicalStep.MODEL: len(signed.model + signed.digest + signed.signature),
     }
 
 

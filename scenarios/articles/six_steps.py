@@ -20,7 +20,7 @@ from ..scenario.streams import stream
 LEARNER: Final = "learner"
 
 
-class ProtocolStep(StrEnum):
+class ClassicalStep(StrEnum):
     """The six steps in the article's order, by what each of them sends."""
 
     CERTIFICATE = "certificate"
@@ -55,18 +55,18 @@ class Parties:
         return found | {f"{LEARNER}-encryption": self.broadcast}
 
     def send(
-        self, source: str, batches: Sequence[bytes], tampered: ProtocolStep | None
+        self, source: str, batches: Sequence[bytes], tampered: ClassicalStep | None
     ) -> Delivery:
         """Steps I to V at a source: what it sends.
 
         Raises:
             StepError: The source refuses the learner's certificate.
         """
-        certificate = self._impostor() if tampered is ProtocolStep.CERTIFICATE else self.broadcast
+        certificate = self._impostor() if tampered is ClassicalStep.CERTIFICATE else self.broadcast
         key, signer = self._certified(LEARNER, certificate), self._signers[source]
         return classical.deliver(self._suite, self._run, signer, key, self._secret(), batches)
 
-    def receive(self, delivery: Delivery, tampered: ProtocolStep | None) -> tuple[bytes, ...]:
+    def receive(self, delivery: Delivery, tampered: ClassicalStep | None) -> tuple[bytes, ...]:
         """Steps II to V at the learner: the batches in plaintext.
 
         Raises:
@@ -74,7 +74,7 @@ class Parties:
         """
         return self._decrypted(_altered(delivery, tampered), self._decryption_key)
 
-    def publish(self, model: bytes, tampered: ProtocolStep | None) -> SignedModel:
+    def publish(self, model: bytes, tampered: ClassicalStep | None) -> SignedModel:
         """Step VI: the learner signs its model, and a user checks it.
 
         Raises:
@@ -82,7 +82,7 @@ class Parties:
         """
         learner = self._signers[LEARNER]
         signed = classical.sign_model(self._suite, self._run, learner, model)
-        if tampered is ProtocolStep.MODEL:  # another model, with a hash that fits it
+        if tampered is ClassicalStep.MODEL:  # another model, with a hash that fits it
             attacker = replace(learner, key=self._suite.signing_key(self._secret()))
             signed = classical.sign_model(self._suite, self._run, attacker, _flipped(model))
         key = self._certified(LEARNER, learner.certificate)
@@ -125,19 +125,19 @@ class Parties:
         return self._random.bytes(32)
 
 
-def _altered(delivery: Delivery, step: ProtocolStep | None) -> Delivery:
+def _altered(delivery: Delivery, step: ClassicalStep | None) -> Delivery:
     """A delivery with one bit flipped in what a step has sent."""
     first, *rest = delivery.batches
     match step:
-        case ProtocolStep.SESSION_KEY:
+        case ClassicalStep.SESSION_KEY:
             return replace(delivery, wrapped_key=_flipped(delivery.wrapped_key))
-        case ProtocolStep.BATCH:
+        case ClassicalStep.BATCH:
             first = replace(first, sealed=_flipped(first.sealed))
-        case ProtocolStep.HASH:
+        case ClassicalStep.HASH:
             first = replace(first, digest=Digest(_flipped(first.digest)))
-        case ProtocolStep.SIGNATURE:
+        case ClassicalStep.SIGNATURE:
             first = replace(first, signature=_flipped(first.signature))
-        case ProtocolStep.CERTIFICATE | ProtocolStep.MODEL | None:
+        case ClassicalStep.CERTIFICATE | ClassicalStep.MODEL | None:
             pass
     return replace(delivery, batches=(first, *rest))
 

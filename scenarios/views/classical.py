@@ -6,7 +6,7 @@ from typing import Final
 from tclearn.crypto.classical import ClassicalSuite
 
 from ..articles.classical import SOURCES, ClassicalRun
-from ..articles.six_steps import ProtocolStep
+from ..articles.six_steps import ClassicalStep
 from ..text.parts import Facts, Output, Part, Table, bad, good
 from ..text.words import percent, size
 
@@ -15,12 +15,12 @@ _SUITES: Final = {
     ClassicalSuite.POST_QUANTUM: "ML-KEM-768, ML-DSA-65",
 }
 _STEPS: Final = {
-    ProtocolStep.CERTIFICATE: ("I    certificate of the learner", "another authority"),
-    ProtocolStep.SESSION_KEY: ("II   session keys", "one bit flipped"),
-    ProtocolStep.BATCH: ("III  encrypted batches", "one bit flipped"),
-    ProtocolStep.HASH: ("IV   hashes of the batches", "one bit flipped"),
-    ProtocolStep.SIGNATURE: ("V    signatures of the hashes", "one bit flipped"),
-    ProtocolStep.MODEL: ("VI   signed model", "another model and hash"),
+    ClassicalStep.CERTIFICATE: ("I    certificate of the learner", "another authority"),
+    ClassicalStep.SESSION_KEY: ("II   session keys", "one bit flipped"),
+    ClassicalStep.BATCH: ("III  encrypted batches", "one bit flipped"),
+    ClassicalStep.HASH: ("IV   hashes of the batches", "one bit flipped"),
+    ClassicalStep.SIGNATURE: ("V    signatures of the hashes", "one bit flipped"),
+    ClassicalStep.MODEL: ("VI   signed model", "another model and hash"),
 }
 """What each step sends, and how the attacker tampers with it."""
 

@@ -66,9 +66,7 @@ def test_a_scenario_ends_with_a_screening(tmp_path: Path) -> None:
     small = ("--set", "screening.patients=2", "--set", "rounds=1", "--set", "signature=Ed25519")
     done = tclearn("run", "screening", *small, "--out", "run", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
-    assert (
-        "screened    2 patients under encryption, 100.0% classified as in plaintext" in done.stdout
-    )
+    assert "2 patients under encryption, 100.0% classified as in plaintext" in done.stdout
     assert summary(tmp_path / "run")["screening"]["sees"]["cloud"] == []
     (section,) = screening_section(load_run(tmp_path / "run"))
     assert [getattr(part, "key", None) for part in section.parts] == ["screening", "screening-sees"]
@@ -79,7 +77,7 @@ def test_faulty_words_are_answered_by_a_sentence(tmp_path: Path) -> None:
         ("screen", "--cohort", "oasis"): "oasis: no such cohort; there are breast-cancer, ageing",
         ("screen", "--model", "cnn"): "--model cnn: expected logistic or mlp",
         ("screen", "x", "--cohort", "ageing"): "a RUN has its own cohort and model",
-        ("run", "screening", "--set", "data.test_fraction=0%"): "patients in the test set T",
+        ("run", "screening", "--set", "data.test_fraction=0%"): "screening needs a test set T",
         (
             *("run", "screening", "--set"),
             "model={kind: mlp, hidden: [8, 8, 8]}",

@@ -78,7 +78,7 @@ def test_a_run_that_was_killed_ends_as_if_it_had_not_been(tmp_path: Path) -> Non
     assert {path.read_text() for path in strays} == {"mine"}
     cut.write_summary({"status": "finished", "replicas": None})
     assert audit_run(cut.path).judgement is Judgement.VALID
-    with pytest.raises(StoreError, match="has come to its end"):
+    with pytest.raises(StoreError, match="nothing to resume"):
         inputs_to_go_on(cut.path, None)
 
 

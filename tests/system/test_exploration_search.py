@@ -30,7 +30,7 @@ from tclearn.scenarios.exploration.twins.configurations import Pace
 from tclearn.scenarios.exploration.twins.lockstep import Lockstep
 from tclearn.scenarios.exploration.twins.search import (
     FAIR_BATCH,
-    SearchResult,
+    TwinsResult,
     decision_rounds,
     search,
     violation_in,
@@ -63,7 +63,7 @@ def system(protocol: str, count: int, rule: Rule = two_thirds_of) -> System:
 
 def explored(
     of: System, faulty: int, cuts: int, limit: Limit = ALL, *, live: bool = False
-) -> tuple[Lockstep, SearchResult]:
+) -> tuple[Lockstep, TwinsResult]:
     lockstep = Lockstep(of, Pace())
     bounds = Bounds(cuts, faulty, decision_rounds(lockstep))
     return lockstep, search(lockstep, Space(of, bounds), limit, live=live)

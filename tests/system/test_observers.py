@@ -276,7 +276,7 @@ def test_what_cannot_protect_is_refused_with_the_reason(
         ({"hospitals": 65}, "needs 4 to 64 hospitals, found 65"),
         ({"protocol": {"rule": "majority"}}, "a fork of the ledger would expose single updates"),
         ({"protocol": {"name": "authority"}}, "a fork of the ledger would expose single updates"),
-        ({"combination": {"rules": ["median"]}}, "looks at single updates"),
+        ({"combination": {"rules": ["median"]}}, "needs single updates"),
     ],
     ids=["in turn", "unproven", "three", "65", "by majority", "by one", "compared"],
 )

@@ -15,7 +15,7 @@ from tclearn.scenarios.exploration.limits import Limit
 from tclearn.scenarios.exploration.system import system_of
 from tclearn.scenarios.exploration.twins.configurations import Pace
 from tclearn.scenarios.exploration.twins.lockstep import Lockstep
-from tclearn.scenarios.exploration.twins.search import SearchResult, search
+from tclearn.scenarios.exploration.twins.search import TwinsResult, search
 from tclearn.scenarios.exploration.twins.space import Bounds, Space
 from tclearn.scenarios.runtime.findings import Status
 from tclearn.scenarios.scenario.load import parse
@@ -62,7 +62,7 @@ def test_who_crashes_takes_up_where_it_stopped(protocol: str) -> None:
         assert status(outcome, Property.TERMINATION) is Status.HELD
 
 
-def explored(name: str, cases: int) -> SearchResult:
+def explored(name: str, cases: int) -> TwinsResult:
     text = f"scenario: mine\nhospitals: 4\nrounds: 1\nprotocol: {{name: '{PROTOCOLS[0]}:{name}'}}\n"
     system = system_of(parse(text, "mine.yaml"))
     space = Space(system, Bounds(5, 1, 1, 12))

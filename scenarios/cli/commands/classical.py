@@ -57,12 +57,12 @@ def classical(
     with progress_bar() as bar:
         bar.step("loading torch")
         from ...articles.classical import SOURCES, run_classical
-        from ...articles.six_steps import Parties, ProtocolStep
+        from ...articles.six_steps import ClassicalStep, Parties
         from ...views.classical import classical_output
 
         parties = Parties(ClassicalSuite(suite), SOURCES, seed, datetime.now(UTC))
         result = run_classical(
-            people, parties, seed, None if tamper is None else ProtocolStep(tamper)
+            people, parties, seed, None if tamper is None else ClassicalStep(tamper)
         )
     if certificates is not None:
         files = {

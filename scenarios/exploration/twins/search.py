@@ -42,7 +42,7 @@ class CaseCount:
 
 
 @dataclass(frozen=True, slots=True)
-class SearchResult:
+class TwinsResult:
     """What came out of an exploration."""
 
     coverage: CaseCount
@@ -82,7 +82,7 @@ def search(
     live: bool = False,
     stop: Callable[[], bool] = lambda: False,
     show: Callable[[CaseCount], None] = lambda _: None,
-) -> SearchResult:
+) -> TwinsResult:
     """Play the cases of a space until one shows a violation, or a limit is reached.
 
     Args:
@@ -119,11 +119,11 @@ def search(
             if violation is not None:
                 coverage = reached()
                 found = _smallest(case, violation, lockstep, live=live)
-                return SearchResult(coverage, found)
+                return TwinsResult(coverage, found)
             undecided += bool(configuration.undecided)
             if explored % _SHOWN_EVERY == 0:
                 show(reached())
-    return SearchResult(reached(), None)
+    return TwinsResult(reached(), None)
 
 
 def _in_smallest(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnCodeError:
