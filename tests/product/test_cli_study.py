@@ -47,7 +47,7 @@ def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:
     done = tclearn("study", "x.yaml", "--workers", "1", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     table = [line.split() for line in done.stdout.splitlines()]
-    row = "4 two-faced agreement 1 2 1 | 2 agrees; at most 9.5 %"
+    row = "4 two-faced agreement 1 2 1 | 2 agrees; at most 95 %"  # one distinct attack
     assert row.split() in table
     assert ["5", "silent", "termination", "1", "2", "1", "|", "2", "agrees"] in table
     assert "as expected" in done.stdout.splitlines()
@@ -315,7 +315,7 @@ scenario:
     rule: quorum-sets
     quorum_sets: {default: {threshold: 2, validators: [hospital-1, hospital-2]}}
 faulty: {fault: {kind: silence}, count: [0, 1], placement: random}
-question: {kind: threshold, of: termination}
+question: {kind: threshold, of: termination, level: 50 %}
 replications: 20
 """
 
