@@ -19,7 +19,7 @@ from .format.data_blocks import COUNT_STEP, DataBlock, FirstBlocks
 from .format.notice import RollBackNotice
 from .models import AcceptedModel
 
-UNLEARNING: Final = "unlearning"
+UNLEARNING: Final = "tclearn: unlearning"
 """The reason of a rollback to the last model before a block of its author."""
 
 
@@ -32,6 +32,8 @@ class RecordedBlock:
     """The record that has it."""
     before: AcceptedModel
     """The last ancestor of the current model that cannot depend on it."""
+    first_round: int
+    """The round in which training went on from that model, this time with the block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,8 +59,10 @@ def first_holdings(blocks: FirstBlocks | None, model: AcceptedModel) -> Holdings
     """The holdings of a genesis; None if it does not keep data in blocks."""
     if blocks is None:
         return None
-    hospitals = {node: (RecordedBlock(each, 0, model),) for node, each in blocks.hospitals.items()}
-    return Holdings(hospitals, (RecordedBlock(blocks.global_set, 0, model),), {})
+    hospitals = {
+        node: (RecordedBlock(each, 0, model, 1),) for node, each in blocks.hospitals.items()
+    }
+    return Holdings(hospitals, (RecordedBlock(blocks.global_set, 0, model, 1),), {})
 
 
 def check_data_statement(holdings: Holdings | None, entry: UpdateEntry) -> None:
@@ -94,31 +98,41 @@ def unlearning_target(holdings: Holdings | None, body: Body) -> AcceptedModel | 
 
 
 def holdings_after(
-    holdings: Holdings, core: Core, model: AcceptedModel, trust: Mapping[NodeId, QuorumSet]
+    holdings: Holdings,
+    core: Core,
+    model: AcceptedModel,
+    next_round: int,
+    trust: Mapping[NodeId, QuorumSet],
 ) -> Holdings:
     """The holdings after a record, given the current model after it and the members' trust."""
     if core.type is RecordType.ROLL_BACK:
-        rewound = {node: _rewound(each, model) for node, each in holdings.hospitals.items()}
-        return Holdings(rewound, _rewound(holdings.global_set, model), holdings.votes)
+        rewound = {
+            node: _rewound(each, model, next_round) for node, each in holdings.hospitals.items()
+        }
+        return Holdings(rewound, _rewound(holdings.global_set, model, next_round), holdings.votes)
     if not isinstance(core.body, ModelCandidate):
         return holdings
     hospitals, votes = dict(holdings.hospitals), dict(holdings.votes)
     for entry in core.body.updates:
         if entry.data is None:
             continue
-        new = (RecordedBlock(each, core.height, model) for each in entry.data.new)
+        new = (RecordedBlock(each, core.height, model, next_round) for each in entry.data.new)
         hospitals[entry.author] = (*hospitals.get(entry.author, ()), *new)
         votes[entry.author] = entry.data.global_votes
     global_set = holdings.global_set
     while block := _elected(len(global_set), votes, trust):
-        global_set = (*global_set, RecordedBlock(block, core.height, model))
+        global_set = (*global_set, RecordedBlock(block, core.height, model, next_round))
     return Holdings(hospitals, global_set, votes)
 
 
-def _rewound(blocks: Sequence[RecordedBlock], model: AcceptedModel) -> tuple[RecordedBlock, ...]:
+def _rewound(
+    blocks: Sequence[RecordedBlock], model: AcceptedModel, next_round: int
+) -> tuple[RecordedBlock, ...]:
     """After a rollback, training restarts from `model` with all blocks that came after it."""
     return tuple(
-        replace(each, before=model) if each.before.height > model.height else each
+        replace(each, before=model, first_round=next_round)
+        if each.before.height >= model.height
+        else each
         for each in blocks
     )
 

@@ -15,6 +15,7 @@ __all__ = [
     "audit_run",
     "chains",
     "charges",
+    "consent",
     "cosigned",
     "finding",
     "kept",

@@ -178,6 +178,18 @@ class RecordedFault:
 
 
 @dataclass(frozen=True, slots=True)
+class ConsentCount:
+    """What the hospitals' own folders show of their newest commitments to training records."""
+
+    withdrawn: int
+    """Withdrawn patients in the commitments that were opened."""
+    opened: int
+    """Hospitals whose commitment was opened."""
+    hospitals: int
+    """Hospitals with a commitment on the ledger."""
+
+
+@dataclass(frozen=True, slots=True)
 class AuditReport:
     """The result of an audit."""
 
@@ -204,6 +216,8 @@ class AuditReport:
     them."""
     norm: NormRule | None = field(default=None, kw_only=True)
     """What the proofs are about; None without proofs, or if the replicas disagree on it."""
+    consent: ConsentCount | None = field(default=None, kw_only=True)
+    """None unless data are kept in blocks, and a hospital's own folder is there."""
     replayed: Mapping[str, int] | None = None
     """How much was judged again and replayed, at the levels that do."""
 

@@ -63,6 +63,7 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "peer-review",
         "opinions",
     ),
+    "Records and consent": ("arrivals", "patients-withdraw", "consent-ignored"),
     "Screening and planning": ("screening", "dose-planning"),
 }
 """Scenarios by what they are about."""

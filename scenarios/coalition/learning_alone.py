@@ -8,6 +8,7 @@ nobody lies but in verdicts.
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 from tclearn.consensus.messages import Validated
@@ -22,15 +23,16 @@ from tclearn.ledger.format.block import Block, RecordType, core_hash
 from tclearn.ledger.format.body import Candidate as Body
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.seal import Seal, VerdictSeal, VoteSeal
 from tclearn.ledger.standing import refusal_of
 from tclearn.ledger.state import ChainState
 
 from ..adversaries.interposer import Interposer, interposer_of
 from ..runtime.findings import Ending, Invariant, Status
-from ..scenario.faults import Bias, Collude, Poison
+from ..scenario.faults import Bias, Collude, IgnoreConsent, Poison
 from ..scenario.scenario import Scenario
-from .founding import Coalition, batch_training_of
+from .founding import Coalition, batch_training_of, learner_of
 from .hospital.judgement import REFUSALS_MAX, judge_end
 from .learning.candidates import model_candidate
 from .learning.learner import Learner
@@ -64,7 +66,7 @@ def why_not(scenario: Scenario) -> str | None:
     if scenario.network.loses:
         return "network: messages are lost"
     for index, fault in enumerate(scenario.faults):
-        if not isinstance(fault, Poison | Bias | Collude) or (
+        if not isinstance(fault, Poison | Bias | Collude | IgnoreConsent) or (
             isinstance(fault, Poison) and (fault.forges or fault.claims > 1)
         ):
             return f"faults.{index}: '{fault.kind}' is a fault of messages or proofs"
@@ -83,10 +85,8 @@ class _Run:
         batch = batch_training_of(scenario, coalition)
         self._learners: dict[NodeId, Learner] = {}
         self._liars: dict[NodeId, Interposer] = {}
-        for node, share in zip(scenario.hospitals, coalition.cohort.shares, strict=True):
-            poisonings = coalition.poisonings.get(node, ())
-            learner = Learner(node, node, share, coalition.plan, poisonings, batch)
-            self._learners[node] = learner
+        for node in scenario.hospitals:
+            self._learners[node] = learner_of(scenario, coalition, node, batch)
             liar = interposer_of(scenario.faults, node, scenario.instances, scenario.seed)
             if liar is not None:
                 self._liars[node] = liar
@@ -100,13 +100,24 @@ class _Run:
             lambda body: coalition.plan.global_loss(self._proposed), len(coalition.nodes)
         )
         self._proposed = b""
+        self._files: dict[ModelFile, bytes] = {}
         self.sent: Counter[str] = Counter()
         """Updates by hospital; without crashes and withdrawals this is the whole budget book."""
 
     def play(self) -> None:
         """Decide slot after slot, to the end record."""
         while not self.state.ended:
-            self._decide(*self._candidate())
+            self.step()
+
+    def step(self) -> None:
+        """Decide one slot."""
+        if (data := self._coalition.data) is not None:
+            files = {**self._files, self.state.model: self.model}
+            self._files = {each.model: files[each.model] for each in self.state.models}
+            self._plan = replace(self._plan, global_set=data.global_set(self.state))
+            for learner in self._learners.values():
+                learner.follow_data(data, self.state, self._files.__getitem__)
+        self._decide(*self._candidate())
 
     def _candidate(self) -> tuple[Body | None, Mapping[NodeId, Validated]]:
         """What the leader of the slot proposes, if anything, and what each hospital says of it."""
@@ -217,6 +228,14 @@ class _Run:
             measured = {each.node: dict(each.scores).get("local") for each in block.seal.verdicts}
             for node, learner in self._learners.items():
                 learner.adopt(self.model, row.global_score, measured[node])
+
+
+def models_by_round(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[int, bytes]]:
+    """Run only the learning, and yield the count of rounds and the model after each slot."""
+    run = _Run(scenario, coalition)
+    while not run.state.ended:
+        run.step()
+        yield run.state.round_count, run.model
 
 
 def learn(scenario: Scenario, coalition: Coalition) -> Outcome:

@@ -66,10 +66,12 @@ def audit_by_replay(
         if inputs is None:
             continue
         from .rerun import rerun
+        from .retrain import retrain
         from .revalidate import revalidate
 
         revalidate(run, group.replicas, inputs, tally, progress, law)
         if level == "L5":
+            retrain(run, group.replicas, inputs, tally, progress)
             rerun(run, group.replicas, inputs, tally, progress)
     return tally.report()
 

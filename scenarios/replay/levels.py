@@ -5,6 +5,7 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level
+from tclearn.ledger.audit.consent import NEED_DATA
 from tclearn.ledger.audit.finding import worst
 
 from .audit import audit_by_replay
@@ -27,10 +28,15 @@ def with_replay(
         judgements.append(Judgement.INCOMPLETE)
     if replayed.findings:
         judgements.append(Judgement.INVALID)
+    retrained = replayed.counters.trainings and not replayed.unchecked
+    open_points = (each for each in report.not_ruled_out if not retrained or each not in NEED_DATA)
+    counts = asdict(replayed.counters)
+    if not replayed.counters.trainings:
+        del counts["trainings"]
     return replace(
         report,
         judgement=worst(judgements),
         findings=(*report.findings, *replayed.findings),
-        replayed=asdict(replayed.counters),
-        not_ruled_out=(*report.not_ruled_out, *replayed.unchecked),
+        replayed=counts,
+        not_ruled_out=(*open_points, *replayed.unchecked),
     )

@@ -27,6 +27,8 @@ class ReplayCounters:
     """Validations run for them; replicas of one chain share theirs."""
     blocks: int = 0
     """Recorded blocks compared with those of the replay, over all replicas."""
+    trainings: int = 0
+    """Updates that were trained again from the committed records."""
 
 
 @dataclass(frozen=True, slots=True)

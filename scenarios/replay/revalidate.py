@@ -40,6 +40,7 @@ from ..coalition.hospital.judgement import (
     PENDING_REASON,
     SUM_REASON,
 )
+from ..coalition.learning.committed_data import CommittedData
 from ..runs.inputs import RunInputs
 from ..runs.walk import Broken, ChainStep, walk
 from .report import Progress, ReplayReportBuilder
@@ -92,7 +93,10 @@ def revalidate(
     total = ledger_size(replicas)
     signers: dict[str, Signers] = {}
     signers |= {each.name: Signers(law, signers) for each in replicas}
-    reading = [_Replica(run, each, cache, blobs, tally, signers[each.name]) for each in replicas]
+    reading = [
+        _Replica(run, each, cache, blobs, tally, signers[each.name], inputs.coalition.data)
+        for each in replicas
+    ]
     done = 0
     while reading:
         cache.forget()
@@ -114,6 +118,7 @@ class _Replica:
         blobs: BlobStore,
         tally: ReplayReportBuilder,
         signers: Signers,
+        data: CommittedData | None,
     ) -> None:
         self._run = run
         self._name = directory.name
@@ -122,6 +127,7 @@ class _Replica:
         self._blobs = blobs
         self._tally = tally
         self._signers = signers
+        self._data = data
         self._bars: Bars = cache.first_bars()
 
     def advance(self) -> int:
@@ -133,8 +139,20 @@ class _Replica:
                 return self._stop(height, f"the block is not sound ({violation.code})")
             case ChainStep() as step:
                 self._signers.follow(step)
+                if not self._follow_data(step):
+                    return 0
                 self._judge(step)
                 return step.size_bytes if self._raise_bars(step) else 0
+
+    def _follow_data(self, step: ChainStep) -> bool:
+        """Where G and L change, set the thresholds for a block; whether they are known."""
+        if self._data is not None and step.before is not None:
+            try:
+                self._bars = self._cache.follow(self._data, step.before)
+            except (BlobError, WeightsError):
+                self._stop(step.after.height, "an accepted model cannot be read")
+                return False
+        return True
 
     def _stop(self, height: int, reason: str) -> int:
         self._tally.leave(f"{self._name}: not revalidated from height {height} on: {reason}")

@@ -1,6 +1,7 @@
 """The judges of a coalition on one cache: what one replica asked, the next need not ask again."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -16,6 +17,7 @@ from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 
 from ..coalition.learning.candidates import claim_of
+from ..coalition.learning.committed_data import CommittedData
 from ..coalition.learning.judge import FIRST_BAR, Judge
 from ..coalition.learning.plan import TrainingPlan
 
@@ -36,6 +38,7 @@ class ValidationCache:
         self._scores: dict[Digest, int | None] = {}
         self._validations: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validation] = {}
         self._raised: dict[tuple[NodeId, Digest, AcceptanceThreshold], AcceptanceThreshold] = {}
+        self._followed: tuple[Digest, Bars] | None = None
         self.validation_count = 0
         """Validations that were computed."""
 
@@ -47,6 +50,23 @@ class ValidationCache:
         """Drop all answers: the replicas go on to the next height."""
         for answers in (self._files, self._scores, self._validations, self._raised):
             answers.clear()
+
+    def follow(self, data: CommittedData, state: ChainState) -> Bars:
+        """Validate on the G and L of the round after a chain from now on; return its thresholds.
+
+        Raises:
+            BlobError: When a file cannot be read.
+            WeightsError: When it holds no model of ours.
+        """
+        if self._followed is None or self._followed[0] != state.head:
+            plan = replace(self._plan, global_set=data.global_set(state))
+            judges = {node: Judge(plan, data.share(node, state).local) for node in self._judges}
+            file = self._blobs.get(state.model.file)
+            best = data.best_score(plan, state, lambda model: self._blobs.get(model.file))
+            bars = {node: each.bar_after(FIRST_BAR, file, best) for node, each in judges.items()}
+            self._plan, self._judges, self._followed = plan, judges, (state.head, bars)
+            self.forget()
+        return self._followed[1]
 
     def global_score(self, candidate: ModelCandidate) -> int | None:
         """The candidate's score on G in millionths; None where the file holds no model of ours.

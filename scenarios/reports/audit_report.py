@@ -130,6 +130,9 @@ def checked(report: AuditReport) -> Iterator[str]:
     if counts.proofs and report.norm is not None and not report.findings:
         updates = plural(counts.proofs, "update")
         yield f"{rule_words(report.norm)} for {updates}, verified by this audit"
+    if (consent := report.consent) is not None:
+        whose = f"the newest of {consent.opened} of {plural(consent.hospitals, 'hospital')}"
+        yield f"withdrawn patients in committed training sets: {consent.withdrawn} ({whose})"
     if report.replayed is not None:
         words = (f"{count} {name.replace('_', ' ')}" for name, count in report.replayed.items())
         yield f"replay: {', '.join(words)}"

@@ -26,6 +26,7 @@ from .audit_report import MEANINGS
 from .blocks import ReplicaBlocks, blocks_table, read_replica
 from .measured import Measured, measure
 from .page_parts import Absent, Page, PageSection, Part, Verdict
+from .records_part import records_section
 from .run_charts import judgement_charts, learning_charts, traffic_charts
 from .screening_part import screening_section
 from .security_charts import security_parts
@@ -71,6 +72,7 @@ def run_page(
         tuple(_run_facts(run, charged)),
         (
             _setup(run),
+            *records_section(run),
             *_outcome(run),
             *screening_section(run),
             *([] if audit is None else [audit_section(run.path, audit)]),

@@ -25,13 +25,9 @@ from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.frames import StoredRecord
 from tclearn.ledger.storage.segments import read_records
 
-from ..errors import ScenarioError
-from ..scenario.units import parse_duration
 from ..system.signals import say
+from .moments import When
 from .walk import Broken, walk
-
-_ANY = 2**63 - 1
-"""No limit."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,14 +125,14 @@ def model_at(directory: Path, when: str) -> ModelAt:
     Raises:
         StoreError: The replica cannot be read, or ends earlier.
     """
-    height, time_us = _asked(when)
+    asked = When.parse(when)
     then, last = None, None
     authors: dict[int, tuple[NodeId, ...]] = {}
     for step in walk(directory):
         if isinstance(step, Broken):
             raise StoreError(f"{directory}: {step.violation}; see tclearn audit")
         core, last = step.block.core, step.after
-        if last.height <= height and last.time_us <= time_us:
+        if asked.includes(last):
             then = last
         if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate):
             authors[core.height] = tuple(each.author for each in core.body.updates)
@@ -149,19 +145,8 @@ def model_at(directory: Path, when: str) -> ModelAt:
             authors = {at: by for at, by in authors.items() if at <= back_to}
     if last is None or then is None:
         raise StoreError(f"{directory} holds no block")
-    if last.height < height < _ANY:
-        raise StoreError(f"{directory} ends at height {last.height}, and {height} is after it")
+    asked.check_reached(last, directory)
     return ModelAt(then.models[-1], then, None, ())
-
-
-def _asked(when: str) -> tuple[int, int]:
-    """The greatest height and the latest time that are meant."""
-    if when.isdecimal() and len(when) < len(str(_ANY)):
-        return int(when), _ANY
-    try:
-        return _ANY, parse_duration(when)
-    except ScenarioError:
-        raise StoreError(f"expected a height or a time such as '2.5 s', found {when!r}") from None
 
 
 @dataclass(frozen=True, slots=True)

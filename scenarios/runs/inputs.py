@@ -90,6 +90,8 @@ def _differences(coalition: Coalition, genesis: Genesis) -> Iterator[Violation]:
         expected, stated = ours.get(what), recorded.get(what)
         if expected != stated:
             yield Violation("DATA_DIFFERS", _data(what, expected), _data(what, stated))
+    if ours == recorded and rebuilt.data.blocks != genesis.data.blocks:
+        yield Violation("DATA_DIFFERS", "the first blocks of these data", "others")
     if rebuilt.model != genesis.model:
         yield Violation("MODEL_DIFFERS", _model(rebuilt.model), _model(genesis.model))
 

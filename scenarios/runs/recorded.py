@@ -13,6 +13,7 @@ from pathlib import Path
 
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.storage.blobs import file_digest
+from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
 
 from ..errors import ScenarioError
 from ..runtime.directory import INPUTS_FOLDER, SCENARIO_FILE
@@ -53,7 +54,25 @@ def packed(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, bytes]]:
             name, (_, meant) = _free_name(file.name, copy, files), file_part(section[path[-1]])
             files[name] = copy
             section[path[-1]] = f"{INPUTS_FOLDER}/{name}{meant}"
+    for index, each in enumerate(scenario.withdraw):
+        if each.fraction_ppm is None:
+            place = f"{HOSPITALS_FOLDER}/{each.hospital}/{_list_name(index)}"
+            tree["withdraw"][index]["patients"] = place
     return as_yaml(tree), files
+
+
+def private_lists(scenario: Scenario) -> Iterator[tuple[str, str, bytes]]:
+    """Yield hospital, file name and content of each list of patients that `packed` refers to."""
+    from ..scenario.consent import listed_ids  # loads numpy
+
+    for index, each in enumerate(scenario.withdraw):
+        if each.fraction_ppm is None:
+            lines = (f"{patient}\n" for _, patient in listed_ids(each, scenario.data.patient))
+            yield str(each.hospital), _list_name(index), "".join(lines).encode()
+
+
+def _list_name(index: int) -> str:
+    return f"withdraw-{index + 1}.txt"
 
 
 def unpacked(run: Path) -> Scenario:
@@ -79,6 +98,10 @@ def unpacked(run: Path) -> Scenario:
                 raise ScenarioError(f"{where}: expected the SHA-256 of the file, found none")
         elif not file.resolve().is_relative_to(inputs):
             raise ScenarioError(f"{where}: expected a file in {INPUTS_FOLDER}/, found '{file}'")
+    private = (run / HOSPITALS_FOLDER).resolve()
+    for file in filter(None, (each.file for each in scenario.withdraw)):
+        if not file.resolve().is_relative_to(private):
+            raise ScenarioError(f"{name}: expected a file in {HOSPITALS_FOLDER}/, found '{file}'")
     return scenario
 
 

@@ -36,7 +36,7 @@ from .anchoring import keep_anchor
 from .defences import search_result
 from .dosing import dosing_yardsticks
 from .norm_proofs import count_proofs
-from .recorded import packed
+from .recorded import packed, private_lists
 from .results import RunResult
 from .summary import (
     FAILED,
@@ -143,6 +143,8 @@ def run(
         )
         text, inputs = packed(scenario, directory.path)
         directory.create(text, beginning.as_json(), inputs)
+        for hospital, name, content in private_lists(scenario):
+            directory.keep_private(hospital, name, content)
         return _carried_out(directory, scenario, coalition, beginning, progress, stop)
 
 
@@ -198,6 +200,7 @@ def _carried_out(
     """Play a run, or the rest of one, and write down what came out."""
     from ..coalition.run import simulate
     from .metrics import write_tables
+    from .record_scores import measure_records
     from .wire_meter import meter_for
 
     with _failure_recorded(directory, beginning):
@@ -210,6 +213,8 @@ def _carried_out(
         summary = ended(beginning, outcome, screened)
         summary = _with_measurements(summary, scenario, coalition, outcome)
         summary = replace(summary, wire=None if meter is None else meter.counted)
+        if outcome.stopped_by is None:
+            summary = replace(summary, records=measure_records(scenario, coalition, directory.path))
         directory.write_summary(summary.as_json())
         has_ended = outcome.ending is Ending.FINISHED
         if has_ended:

@@ -21,6 +21,7 @@ from .defences import SearchResult
 from .dosing import DosingYardsticks
 from .errors import ReportError
 from .norm_proofs import NormProofs
+from .records import RecordsResult
 
 RUNNING: Final = "running"
 """The status of a run that goes on, or was killed."""
@@ -207,6 +208,8 @@ class Summary:
     """What an outsider reads, if the transport is encrypted."""
     cheats: Cheats | None = None
     """The cheats that a joint key cannot stop, if the run has one."""
+    records: RecordsResult | None = None
+    """What arrivals gained and unlearning cost, if the scenario has either."""
     resumed_at: tuple[int, ...] | None = None
     """Heights from which it went on after it had been stopped."""
 

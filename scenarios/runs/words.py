@@ -7,11 +7,13 @@ from pathlib import Path
 from ..runtime.findings import Ending
 from ..scenario.load import brings_code
 from ..scenario.scenario import Scenario
+from ..scenario.withdrawals import without_ids
 from ..text.parts import Facts, Part, bold
 from ..text.words import percent, plural, seconds, size
 from .defences import defence_rows
 from .dosing import dosing_rows
 from .norm_proofs import proof_rows
+from .records import record_rows
 from .summary import FAILED, RUNNING, Cheats, InvariantResult, PrivacySummary, Summary
 
 _ENDS = {
@@ -69,6 +71,8 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
         yield "on T", f"{scores.get('coalition', '-')} ({', '.join(classes)})"
         baselines = (f"{data} {scores[key]}" for key, data in _BASELINES.items() if key in scores)
         yield "baselines", ", ".join(baselines)
+    if facts.records is not None:
+        yield from record_rows(facts.records)
     if facts.dosing is not None:
         yield from dosing_rows(facts.dosing)
     for faulty, part in (facts.certified or {}).items():
@@ -130,7 +134,7 @@ def repeating(name: str, scenario: Scenario, settings: Iterable[str]) -> list[st
     """The words of the command that gives the same run again."""
     words = ["tclearn", "run", name, "--seed", str(scenario.seed)]
     for setting in settings:
-        words += ["--set", setting]
+        words += ["--set", without_ids(setting)]
     return [*words, "--allow-code"] if brings_code(scenario) else words
 
 

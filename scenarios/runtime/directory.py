@@ -18,6 +18,7 @@ from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.judgement import Evidence, encode_evidence
 from tclearn.ledger.storage.blobs import BlobStore, seal_store
+from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, write_private
 from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, MemoryBlobs, MemoryLedger
 
 from ..system.directories import REMEDY, ResultDirectory
@@ -58,6 +59,10 @@ class RunStore(Protocol):
         """Keep nothing of an instance that the coalition never heard of."""
         ...
 
+    def keep_private(self, instance: str, name: str, content: bytes) -> None:
+        """Replace a file in an instance's own folder, which may name patients."""
+        ...
+
     def keep_barrier(self, barrier: Barrier) -> None:
         """Keep what is needed to go on from here, while no file is open."""
         ...
@@ -89,6 +94,9 @@ class MemoryRun:
     def forget(self, instance: str) -> None:
         """Keep nothing of an instance that the coalition never heard of."""
         self._stores.pop(instance, None)
+
+    def keep_private(self, instance: str, name: str, content: bytes) -> None:
+        """Keep nothing: only an auditor reads these files."""
 
     def keep_barrier(self, barrier: Barrier) -> None:
         """Keep nothing: who is killed has lost its memory."""
@@ -138,6 +146,11 @@ class RunDirectory(ResultDirectory):
             StoreError: When it cannot be written.
         """
         keep_barrier(self.path, self.path / LEDGER_FOLDER, barrier)
+
+    def keep_private(self, instance: str, name: str, content: bytes) -> None:
+        """Replace a file in an instance's own folder, which may name patients."""
+        with self.writing():
+            write_private(self.path / HOSPITALS_FOLDER / replica_name(instance) / name, content)
 
     def forget_barriers(self) -> None:
         """Keep nothing to go on from: the run has come to its end."""

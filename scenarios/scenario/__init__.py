@@ -2,6 +2,7 @@
 
 __all__ = [
     "checks",
+    "consent",
     "data",
     "data_check",
     "data_section",
@@ -30,5 +31,6 @@ __all__ = [
     "source",
     "streams",
     "units",
+    "withdrawals",
     "yaml_places",
 ]

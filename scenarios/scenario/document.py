@@ -22,6 +22,7 @@ from .checks import Path as YamlPath
 from .fields import kind_of
 from .own_names import file_part
 from .sentences import Grammar, default_at, sentences
+from .withdrawals import without_ids
 from .yaml_places import DEPTH_MAX, Tree, dotted, read_yaml
 
 DOCUMENT_SIZE_MAX: Final = 4 * 2**20
@@ -185,7 +186,7 @@ def override(
     for setting in given:
         key, equals, text = setting.partition("=")
         key, text = formed(key), '","' if text.strip() == "," else text.lstrip("\u00a0")
-        place = f"--set {shown(setting)}"
+        place = f"--set {shown(without_ids(setting))}"
         if not (key and equals):
             raise ScenarioError(f"{place}: expected a path and a value, such as {example}")
         value = read_yaml(text, lambda _, place=place: place, {})  # type: ignore[misc]  # a default binds it now

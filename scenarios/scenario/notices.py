@@ -93,10 +93,18 @@ class Withdraw(NoticeSection):
     """Patients withdraw their consent."""
 
     kind: Literal["withdraw"]
-    """Patients of the hospital withdraw their consent; it learns from fewer records."""
+    """The hospital drops a random part of its training rows. For patients, see `withdraw`."""
 
     fraction_ppm: FractionPpm = Field(default=given("20 %"), alias="fraction")
     """The part of the records that it still learns from that is withdrawn, at least one."""
+
+
+class Unlearn(NoticeSection):
+    """A hospital asks to remove withdrawn patients from the model."""
+
+    kind: Literal["unlearn"]
+    """The hospital requests a rollback to the last model before the blocks of its patients in
+    `withdraw`. Its `reason` is not recorded."""
 
 
 class RollBack(NoticeSection):
@@ -118,7 +126,7 @@ class Opinion(NoticeSection):
 
 
 Notice: TypeAlias = Annotated[
-    Join | Leave | Rotate | Replace | Trust | Return | Withdraw | RollBack | Opinion,
+    Join | Leave | Rotate | Replace | Trust | Return | Withdraw | Unlearn | RollBack | Opinion,
     Field(discriminator="kind"),
 ]
 QuorumSets: TypeAlias = Mapping[NodeId, QuorumSet]

@@ -22,7 +22,7 @@ from .tags import hospitals_of, name_positions, name_tagged
 from .yaml_places import Tree
 
 _SIZES: Final = ("rounds", "hospitals")
-_SECTIONS: Final = ("faults", "notices")
+_SECTIONS: Final = ("faults", "notices", "withdraw")
 
 _ROUNDS: Final[int] = Scenario.model_fields["rounds"].default
 """Of a file that does not say how many."""
@@ -41,6 +41,8 @@ def fitted(document: Document, grammar: Grammar) -> Scenario:
         ScenarioError: No hospital has a tag that is named.
         ValidationError: Something else is wrong.
     """
+    if isinstance(single := document.tree.get("withdraw"), dict):
+        document.tree["withdraw"] = [single]
     whole = _as_in_file(document)
     _name_hospitals(document)
     if _is_smaller(document):
@@ -156,6 +158,7 @@ def _shortened(document: Document, wrong: _Wrong) -> Iterator[YamlPath]:
 def _described(document: Document, entry: YamlPath) -> str:
     found: Any = at(document.tree, entry)
     words = [shown(str(found[key])) for key in ("kind", "hospital") if key in found]
+    words = words if "kind" in found else [str(entry[0]), *words]
     return f"{' of '.join(words)} ({document.place(entry)})"
 
 

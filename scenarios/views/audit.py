@@ -50,6 +50,7 @@ def _as_json(report: AuditReport, place: Place) -> dict[str, Any]:
             for each in charges(report.findings, report.recorded)
         ],
         "checked": asdict(report.counters),
+        "consent": None if report.consent is None else asdict(report.consent),
         "replayed": report.replayed,
         "not_ruled_out": list(report.not_ruled_out),
         "passed_over": list(report.passed_over),

@@ -220,12 +220,22 @@ def _body_facts(block: Block, run: Path) -> Iterator[tuple[str, str]]:
         yield "G claimed", percent(body.global_score)
         updates = (f"{each.author} ({each.sample_count} patients)" for each in body.updates)
         yield "updates", ", ".join(updates)
+        yield from _data_facts(body)
     elif body is not None:
         yield "candidate", candidate_digest(body).hex()
         yield from _notice_facts(body)
     if block.seal.exhibit is not None:
         path = BlobStore(run / BLOBS_FOLDER).path(block.seal.exhibit)
         yield "exhibit", shell_word(str(path))
+
+
+def _data_facts(body: ModelCandidate) -> Iterator[tuple[str, str]]:
+    for entry in body.updates:
+        if (data := entry.data) is not None:
+            said = [f"{entry.author}: root {short_digest(data.root.hex())}"]
+            said += [f"new block {each.number} ({each.rows} rows)" for each in data.new]
+            said += [f"votes block {each.number} into G" for each in data.global_votes]
+            yield "records", ", ".join(said)
 
 
 def _notice_facts(body: Candidate) -> Iterator[tuple[str, str]]:

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import SimulationError
 from ..runs.norm_proofs import proven_words
+from ..runs.records import years_table
 from ..runs.results import RunResult
 from ..runs.summary import Summary
 from ..runs.words import measured
@@ -83,6 +84,8 @@ def _summary(result: RunResult, repeat: str) -> Iterator[Part]:
         (name, _STYLES.get(each.verdict, unsure)(each.verdict), each.expected, each.reason)
         for name, each in (facts.verdicts or {}).items()
     ]
+    if facts.records is not None and facts.records.years:
+        yield from ("", years_table(facts.records))
     yield from ("", Table(("invariant", "verdict", "expected", "why"), rows), "")
     if facts.status == Ending.INTERRUPTED:
         yield unsure("interrupted"), ": what was recorded is on the disk and can be audited"

@@ -17,6 +17,10 @@ commands = group(
     "ledger show runs/first 5",
 )
 
+WhenArgument = Annotated[
+    str,
+    typer.Argument(metavar="WHEN", help="A height, '2.5 s', 'round 30', or 'year 3' for its end."),
+]
 ReplicaOption = Annotated[
     str | None, typer.Option(help="Which replica; by default the longest that a quorum has signed.")
 ]
@@ -47,7 +51,7 @@ def show(
 @command(commands, "ledger model-at runs/contained 7", "ledger model-at runs/contained '2.5 s'")
 def model_at(
     directory: RunArgument,
-    when: Annotated[str, typer.Argument(metavar="HEIGHT|TIME", help="A height, or a time: 2.5 s.")],
+    when: WhenArgument,
     replica: ReplicaOption = None,
 ) -> Output:
     """Show the model and the members at a height or time, and any later rollback."""
@@ -57,6 +61,26 @@ def model_at(
     return model_output(
         history.model_at(history.replica_directory(directory, replica), when), directory
     )
+
+
+@command(commands, "ledger members-at runs/members-change 'round 5'")
+def members_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption = None) -> Output:
+    """Show the members at a height or time, with their status and keys."""
+    from ...runs.history import replica_directory
+    from ...runs.moments import state_at
+    from ...views.chain_state import members_output
+
+    return members_output(state_at(replica_directory(directory, replica), when))
+
+
+@command(commands, "ledger data-at runs/arrivals 'year 3'")
+def data_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption = None) -> Output:
+    """Show the blocks of data that the members and G had at a height or time."""
+    from ...runs.history import replica_directory
+    from ...runs.moments import state_at
+    from ...views.chain_state import data_output
+
+    return data_output(state_at(replica_directory(directory, replica), when))
 
 
 @command(commands, "ledger opinions runs/opinions")

@@ -28,6 +28,7 @@ from tclearn.ledger.format.notice import (
     RollBackNotice,
     membership,
 )
+from tclearn.ledger.holdings import UNLEARNING, unlearning_target
 from tclearn.ledger.state import ChainState
 
 from ...runtime.payload import Effects, Post
@@ -41,6 +42,7 @@ from ..wire.messages import AHEAD, Motion, NoticeMessage
 from ..wire.sealing import refusal_of_change
 from .reviewing import reviewed
 from .rollback_check import RollbackCheck
+from .unlearning import unlearning_request
 
 OPPOSED: Final = "opposed"
 """Reason of a verdict on a notice that this hospital votes against."""
@@ -60,6 +62,8 @@ def about(notice: Notice) -> About | None:
             return action.value, node
         case OpinionNotice(expert=expert):
             return "opinion", expert
+        case RollBackNotice(author=author, reason=reason) if reason == UNLEARNING:
+            return "unlearn", author
         case RollBackNotice(author=author):
             return "roll-back", author
         case QualityNotice(owner=owner):
@@ -183,13 +187,20 @@ class NoticePool:
     def _is_open(self, message: NoticeMessage, state: ChainState) -> bool:
         """Whether it is possible now, and was not asked for before its author knew a decision."""
         said = about(message.notice)
+        if said and said[0] == "unlearn" and not unlearning_target(state.holdings, message.notice):
+            return False  # another rollback came first
         return said is not None and message.turn > self._decided.get(said, -AHEAD) + AHEAD
 
     def judge(self, slot: int, name: Digest, core: Core, state: ChainState) -> Validated:
         """This hospital's verdict on what another asks for."""
         notice = core.body
         reason = refusal_of_change(state, core)
-        if isinstance(notice, RollBackNotice) and not self._past.is_loss_after(notice, state):
+        needs_loss = unlearning_target(state.holdings, notice) is None
+        if (
+            isinstance(notice, RollBackNotice)
+            and needs_loss
+            and not self._past.is_loss_after(notice, state)
+        ):
             reason = NO_LOSS
         if self._is_unheard(notice):
             reason = reason or UNHEARD
@@ -223,6 +234,8 @@ class NoticePool:
                     return None  # who has nothing to learn from leaves
                 notice = MembershipNotice(Action.WITHDRAW, node, subject, reason)
                 return replace(notice, remaining=count)
+            case planned.Unlearn():
+                return unlearning_request(asked, self._mine)
             case planned.RollBack():
                 good = self._past.last_good(state)
                 if good is None:

@@ -12,11 +12,14 @@ from tclearn.consensus.statements import Statement
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.hiding.kept_keys import KeptKeys
 from tclearn.ledger.hiding.keys import EpochKeys
+from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.budget import BudgetBook
 from tclearn.ledger.storage.guards import SignState
 from tclearn.ledger.storage.opened_sums import SumState
+from tclearn.ledger.storage.record_list import RECORDS_FILE, encode_record_list
 from tclearn.ledger.storage.segments import (
     BUDGET_FILE,
     EPOCH_KEYS_FILE,
@@ -28,6 +31,7 @@ from ...runtime.instances import InstanceConfig
 from ...runtime.payload import Cost, Passed, Work
 from ...runtime.trace import Word
 from ...scenario.faults import hospital_of
+from ..founding import learner_of
 from ..learning.learner import Learner
 from ..wire.messages import Draft, StatementMessage
 from ..wire.signer import Signer
@@ -98,12 +102,8 @@ class Incarnation:
 
     def _restored_learner(self) -> Learner:
         """A learner with the acceptance thresholds that follow from the ledger."""
-        node, replica, coalition = self.node, self.replica, self.shared.coalition
-        share = coalition.cohort.shares[self.shared.scenario.hospitals.index(node)]
-        poisonings = coalition.poisonings.get(node, ())
-        learner = Learner(
-            self.config.instance, node, share, coalition.plan, poisonings, self.shared.batch
-        )
+        shared, replica, coalition = self.shared, self.replica, self.shared.coalition
+        learner = learner_of(shared.scenario, coalition, self.config.instance, shared.batch)
         learner.stand(replica.model, replica.best_score)
         if coalition.plan.thresholds.history:
             pairs = reversed(replica.tried)
@@ -144,15 +144,25 @@ class Incarnation:
 
     def append(self, block: Block, files: Sequence[bytes]) -> None:
         """Put a block on the replica; an accepted model sets the bar for the next ones."""
-        before, tried = self.replica.state.models, len(self.replica.tried)
+        before, tried = self.replica.state, len(self.replica.tried)
         self.replica.append(block, files)
         for _, candidate in self.replica.tried[tried:]:
             self.learner.tried(self.replica.file_of(candidate))
-        if self.replica.state.models is not before:
+        if before.holdings is not None:
+            self._keep_record_list(block, before)
+        elif self.replica.state.models is not before.models:
             self.learner.stand(self.replica.model, self.replica.best_score)
         self.apply_consent()
         self._follow_epoch()
         self.signer.forget_before(block.core.height)
+
+    def _keep_record_list(self, block: Block, before: ChainState) -> None:
+        """Keep what opens this hospital's commitment in a block, in place of the last one."""
+        body, data = block.core.body, self.shared.coalition.data
+        entries = body.updates if isinstance(body, ModelCandidate) else ()
+        if data is not None and any(each.author == self.node for each in entries):
+            content = encode_record_list(data.record_list(self.node, before))
+            self.shared.directory.keep_private(self.config.instance, RECORDS_FILE, content)
 
     def _follow_epoch(self) -> None:
         """Use the keys of the ledger's current epoch, also to encrypt files."""
@@ -163,7 +173,10 @@ class Incarnation:
                 self.replica.blobs.seal(self.kept_keys.keys.files)
 
     def apply_consent(self) -> None:
-        """Learn from no record whose consent was withdrawn on the ledger."""
+        """Use only the records that the ledger and the patients allow in the next round."""
+        if (data := self.shared.coalition.data) is not None:
+            self.learner.follow_data(data, self.replica.state, self.replica.file_of)
+            return
         learner, consented = self.learner, self.replica.state.consented
         left = consented.get(learner.node, learner.train_count)
         if left < learner.train_count:

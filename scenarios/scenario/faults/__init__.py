@@ -22,6 +22,7 @@ from .byzantine import (
     StatementKind,
     Twin,
 )
+from .consent import IgnoreConsent
 from .outages import Crash, Delay, Firewall, Partition, Silence
 from .poisoning import (
     ALittle,
@@ -58,6 +59,7 @@ __all__ = [
     "Firewall",
     "Frame",
     "Gaussian",
+    "IgnoreConsent",
     "InnerProduct",
     "LabelFlip",
     "Mimic",
@@ -108,6 +110,7 @@ Fault: TypeAlias = Annotated[
     | Bias
     | Collude
     | Frame
+    | IgnoreConsent
     | Miscount
     | Mutate
     | OwnLie

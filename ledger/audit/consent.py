@@ -1,0 +1,116 @@
+"""Level L3: counts withdrawn patients among the records that hospitals committed to train on.
+
+Each hospital's own folder opens its newest commitment. Nothing that is reported names a patient.
+"""
+
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId, natural
+
+from .. import chain
+from ..errors import StoreError, Violation
+from ..format.block import decode_block
+from ..format.candidate import ModelCandidate
+from ..format.data_blocks import salted_root
+from ..storage.frames import StoredRecord
+from ..storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE, RecordList, read_record_list
+from ..storage.segments import read_records
+from .finding import ConsentCount, Finding
+
+NEED_DATA: Final = (
+    (
+        "that a hospital trained on other records than it committed to, such as withdrawn ones: "
+        "--level L5 repeats each training, given the data"
+    ),
+    (
+        "withdrawn patients in earlier commitments, whose salts are destroyed, or missing from a "
+        "hospital's own register"
+    ),
+)
+"""What only an auditor with the data can rule out."""
+
+
+@dataclass(slots=True)
+class ConsentCheck:
+    """The result."""
+
+    count: ConsentCount | None = None
+    """None if no commitment could be opened."""
+    findings: list[Finding] = field(default_factory=list)
+    not_ruled_out: list[str] = field(default_factory=list)
+
+
+@dataclass(frozen=True, slots=True)
+class _Commitment:
+    round_number: int
+    height: int
+    root: Digest
+
+
+def check_consent(run: Path, replica: Path) -> ConsentCheck:
+    """Open the newest commitment of each hospital on a replica whose signatures were verified."""
+    result, newest = ConsentCheck(not_ruled_out=list(NEED_DATA)), _newest_commitments(replica)
+    opened: list[RecordList] = []
+    closed: dict[str, list[str]] = {}
+    for node in sorted(newest, key=natural):
+        name, commitment = f"{HOSPITALS_FOLDER}/{node}/{RECORDS_FILE}", newest[node]
+        try:
+            listed = _list_for(commitment, run / name)
+        except StoreError as error:
+            closed.setdefault(str(error), []).append(node)
+            continue
+        place = "L3", None, commitment.height, name, None
+        if (root := salted_root(listed.records, listed.salts)) != commitment.root:
+            expected = f"the records of the root {commitment.root.hex()}"
+            result.findings.append(Finding("RECORDS_DIFFER", *place, expected, root.hex()))
+            continue
+        opened.append(listed)
+        if count := _withdrawn_count(listed):
+            expected = f"no withdrawn patient in the committed training set of {node}"
+            result.findings.append(Finding("WITHDRAWN_COMMITTED", *place, expected, str(count)))
+    for reason, nodes in closed.items():
+        what = f"withdrawn patients in the newest commitment of {', '.join(nodes)}"
+        result.not_ruled_out.append(f"{what}: {reason}")
+    if opened:
+        result.count = ConsentCount(sum(map(_withdrawn_count, opened)), len(opened), len(newest))
+    return result
+
+
+def _list_for(commitment: _Commitment, file: Path) -> RecordList:
+    if not os.path.lexists(file):
+        raise StoreError(f"this needs {HOSPITALS_FOLDER}/NAME/{RECORDS_FILE}")
+    listed = read_record_list(file)
+    if listed.round_number != commitment.round_number:  # as after a crash
+        raise StoreError(f"{RECORDS_FILE} is of another round")
+    return listed
+
+
+def _withdrawn_count(listed: RecordList) -> int:
+    gone = {patient for patient, since in listed.withdrawn.items() if since <= listed.round_number}
+    return len(gone & {patient for _, patient in listed.records})
+
+
+def _newest_commitments(replica: Path) -> Mapping[NodeId, _Commitment]:
+    newest: dict[NodeId, _Commitment] = {}
+    with suppress(StoreError, Violation):  # the lower levels report it
+        newest.update(_commitments(replica))
+    return newest
+
+
+def _commitments(replica: Path) -> Iterator[tuple[NodeId, _Commitment]]:
+    state = None
+    for record in read_records(replica):
+        if not isinstance(record, StoredRecord):
+            return
+        block, value = decode_block(record.payload)
+        if state is not None and isinstance(body := block.core.body, ModelCandidate):
+            when = state.round_count + 1, block.core.height
+            stated = ((each.author, each.data) for each in body.updates if each.data)
+            yield from ((author, _Commitment(*when, data.root)) for author, data in stated)
+        state = chain.start(block, value) if state is None else chain.extend(state, block, value)

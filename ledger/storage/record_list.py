@@ -1,0 +1,91 @@
+"""The file with which a hospital opens its newest commitment to training records.
+
+    hospitals/<hospital>/records.json
+
+The folder is private: it has the ids of patients. Each commitment replaces the file, and with it
+the salts of the one before. Source: docs/records.md.
+"""
+
+import json
+import os
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from tclearn.crypto.digest import DIGEST_SIZE, Digest
+
+from ..errors import StoreError
+from ..format.data_blocks import SALT_SIZE
+from .durability import read_regular
+
+HOSPITALS_FOLDER: Final = "hospitals"
+"""Holds the private folder of each hospital."""
+RECORDS_FILE: Final = "records.json"
+SIZE_MAX: Final = 2**28
+
+_FORMAT: Final = "tclearn/records/v1"
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class RecordList:
+    """The records behind one update, and the hospital's register of withdrawals at that time."""
+
+    round_number: int
+    records: tuple[tuple[Digest, str], ...]
+    """The digest and the patient's id of each."""
+    salts: bytes
+    """`SALT_SIZE` bytes for each record."""
+    withdrawn: Mapping[str, int]
+    """By patient, the first round without consent."""
+
+
+def write_private(file: Path, content: bytes) -> None:
+    """Replace a file in a folder that only its owner can read. Nothing is synced."""
+    file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    aside = file.with_suffix(".new")
+    aside.unlink(missing_ok=True)
+    with os.fdopen(os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as stream:
+        stream.write(content)
+    aside.replace(file)
+
+
+def encode_record_list(listed: RecordList) -> bytes:
+    """The content of the file."""
+    said = {
+        "format": _FORMAT,
+        "round": listed.round_number,
+        "withdrawn": listed.withdrawn,
+        "records": [[record.hex(), patient] for record, patient in listed.records],
+        "salts": listed.salts.hex(),
+    }
+    return json.dumps(said).encode()
+
+
+def read_record_list(file: Path) -> RecordList:
+    """Read the file.
+
+    Raises:
+        StoreError: It is unreadable or damaged. The message quotes none of it.
+    """
+    try:
+        said = json.loads(read_regular(file, SIZE_MAX))
+        records = tuple(
+            (Digest(bytes.fromhex(record)), patient.encode().decode())
+            for record, patient in said["records"]
+        )
+        found = RecordList(said["round"], records, bytes.fromhex(said["salts"]), said["withdrawn"])
+        sound = (
+            said["format"] == _FORMAT
+            and all(type(each) is int for each in (found.round_number, *found.withdrawn.values()))
+            # Otherwise bytes could move between salt, digest and id without changing a leaf.
+            and all(len(record) == DIGEST_SIZE for record, _ in records)
+            and len(found.salts) == SALT_SIZE * len(records)
+        )
+    except OSError as error:
+        raise StoreError(f"cannot read {file.name}: {error.strerror}") from None
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+        sound = False
+    if not sound:
+        raise StoreError(f"{file.name} is damaged")
+    return found

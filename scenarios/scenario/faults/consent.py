@@ -1,0 +1,19 @@
+"""A breach of consent. It leaves no trace in the protocol, so the hospital counts as honest."""
+
+from typing import ClassVar, Literal
+
+from tclearn.crypto.keys.identity import NodeId
+
+from .base import BaseFault
+
+
+class IgnoreConsent(BaseFault):
+    """Trains on patients who have withdrawn."""
+
+    once: ClassVar[bool] = True
+
+    kind: Literal["ignore-consent"]
+    """The hospital commits to the records that have consent, and trains on withdrawn ones too."""
+
+    hospital: NodeId
+    """The faulty hospital."""

@@ -1,0 +1,78 @@
+"""The relations of `data.arrivals` and `withdraw` to the rest of a scenario."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from tclearn.ledger.format.data_blocks import DATA_BLOCKS_MAX
+
+from .checks import Break, Path, unknown_hospital
+from .faults import IgnoreConsent
+from .notices import Unlearn, Withdraw
+
+if TYPE_CHECKING:
+    from .scenario import Scenario
+
+
+def breaks_in_records(scenario: "Scenario") -> Iterator[Break]:
+    """Check arrivals and withdrawals, and what needs or excludes them."""
+    yield from _breaks_in_arrivals(scenario)
+    yield from _breaks_in_withdrawals(scenario)
+    if scenario.keeps_blocks:
+        for path, reason in _conflicts(scenario):
+            yield path, f"cannot be combined with data.arrivals or withdraw: {reason}"
+
+
+def _breaks_in_arrivals(scenario: "Scenario") -> Iterator[Break]:
+    section, path = scenario.data.arrivals, ("data", "arrivals")
+    if section is None:
+        return
+    later = (scenario.rounds - 1) * section.blocks_per_year // section.rounds_per_year
+    if later >= DATA_BLOCKS_MAX:
+        yield (
+            path,
+            f"{later + 1} blocks, over the limit of {DATA_BLOCKS_MAX}; raise rounds_per_year",
+        )
+    if section.column is None:
+        return
+    if scenario.data.label is None:
+        yield (*path, "column"), "requires a table as data.source; give a rate instead"
+    if section.rate_ppm is not None:
+        yield (*path, "rate"), "give either a rate or a column of dates"
+    if section.drift.population_ppm:
+        yield (*path, "drift", "population"), "the dates decide who arrives when; remove it"
+
+
+def _breaks_in_withdrawals(scenario: "Scenario") -> Iterator[Break]:
+    for index, each in enumerate(scenario.withdraw):
+        path, named = ("withdraw", index), each.fraction_ppm is None
+        if each.hospital is not None:
+            yield from unknown_hospital((*path, "hospital"), each.hospital, scenario.hospitals)
+        elif named:
+            yield (*path, "hospital"), "missing; name the hospital that keeps these ids"
+        if named and scenario.data.label is not None and scenario.data.patient is None:
+            yield (*path, "patients"), "ids require their column: name it in data.patient"
+        if each.from_round > scenario.rounds:
+            found = f"at most {scenario.rounds}, found {each.from_round}"
+            yield (*path, "from_round"), f"expected a round of the run, {found}"
+    for index, notice in enumerate(scenario.notices):
+        earlier = (each.from_round <= notice.from_round for each in scenario.withdraw)
+        if isinstance(notice, Unlearn) and not any(earlier):
+            yield ("notices", index), "nobody has withdrawn by this round; add a section 'withdraw'"
+    for index, fault in enumerate(scenario.faults):
+        if isinstance(fault, IgnoreConsent) and not scenario.withdraw:
+            yield ("faults", index), "'ignore-consent' requires a section 'withdraw'"
+
+
+def _conflicts(scenario: "Scenario") -> Iterator[tuple[Path, str]]:
+    if scenario.training.pipeline:
+        yield ("training", "pipeline"), "it trains before the records of the round are known"
+    if scenario.data.root_fraction_ppm:
+        yield ("data", "root_fraction"), "the root set is not kept in blocks"
+    if scenario.review is not None:
+        yield ("review",), "a review records an unsalted digest of the training set"
+    for key in ("conformal", "length"):
+        if getattr(scenario.validation, key) is not None:
+            yield ("validation", key), "its history assumes that G and L do not change"
+    for index, notice in enumerate(scenario.notices):
+        if isinstance(notice, Withdraw):
+            yield ("notices", index), "it withdraws rows, not patients; move it to 'withdraw'"
