@@ -25,12 +25,12 @@ from .finding import ConsentCount, Finding
 
 NEED_DATA: Final = (
     (
-        "that a hospital trained on other records than it committed to, such as withdrawn ones: "
-        "--level L5 repeats each training, given the data"
+        "A hospital may have trained on other records than it committed to, such as withdrawn "
+        "ones. Given the data, --level L5 repeats each training."
     ),
     (
-        "withdrawn patients in earlier commitments, whose salts are destroyed, or missing from a "
-        "hospital's own register"
+        "Earlier commitments were not opened, because their salts are destroyed. Who has withdrawn "
+        "is taken from each hospital's own register."
     ),
 )
 """What only an auditor with the data can rule out."""
@@ -75,8 +75,8 @@ def check_consent(run: Path, replica: Path) -> ConsentCheck:
             expected = f"no withdrawn patient in the committed training set of {node}"
             result.findings.append(Finding("WITHDRAWN_COMMITTED", *place, expected, str(count)))
     for reason, nodes in closed.items():
-        what = f"withdrawn patients in the newest commitment of {', '.join(nodes)}"
-        result.not_ruled_out.append(f"{what}: {reason}")
+        what = f"Withdrawn patients were not counted at {', '.join(nodes)}"
+        result.not_ruled_out.append(f"{what}: {reason}.")
     if opened:
         result.count = ConsentCount(sum(map(_withdrawn_count, opened)), len(opened), len(newest))
     return result

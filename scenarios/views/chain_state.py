@@ -14,7 +14,8 @@ from ..text.parts import Output, Table
 from ..text.words import seconds, short_digest
 
 _ROUNDED = (
-    "Counts are those on arrival, rounded up to tens for each block. --json lists the blocks."
+    "Counts are those on arrival, rounded up to tens for each block. Height, quality and root are "
+    "those of the newest block; --json lists all."
 )
 
 
@@ -70,7 +71,7 @@ def data_output(state: ChainState) -> Output:
     rows = [
         _totals(name, each) for name, each in (*owned.items(), ("G", holdings.global_set)) if each
     ]
-    columns = ("set", "blocks", "rows", "patients", "newest at height", "its quality", "its root")
+    columns = ("set", "blocks", "rows", "patients", "height", "quality", "root")
     data["blocks"] = {node: _listed(each) for node, each in owned.items()}
     data["global_blocks"] = _listed(holdings.global_set)
     return Output([_heading(state), "", Table(columns, rows), "", _ROUNDED], data)
