@@ -258,7 +258,7 @@ def test_a_solver_that_is_not_installed_is_asked_for_with_advice(
 
 def test_the_analysis_loads_no_solver_until_it_needs_one(tmp_path: Path) -> None:
     code = (
-        "import sys; from consensus.quorums.sets import QuorumSet;"
+        "import sys; from tclearn.consensus.quorums.sets import QuorumSet;"
         "from tclearn.consensus.quorums.analysis import *;"
         "f = Fbas({'a': QuorumSet(2, ('a', 'b')), 'b': QuorumSet(2, ('a', 'b'))});"
         "minimum_splitting_set(f), minimum_blocking_set(f), disjoint_quorums(f);"

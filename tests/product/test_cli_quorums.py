@@ -185,7 +185,7 @@ def test_help_has_examples(tmp_path: Path) -> None:
 
 def test_the_command_loads_neither_torch_nor_simpy() -> None:
     code = (
-        "import sys; import scenarios.views.quorums;"
+        "import sys; import tclearn.scenarios.views.quorums;"
         "assert not {'torch', 'simpy', 'vl_convert', 'ortools'} & set(sys.modules)"
     )
     subprocess.run([sys.executable, "-c", code], check=True)

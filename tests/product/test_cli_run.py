@@ -71,7 +71,7 @@ def test_a_scenario_of_the_library_comes_out_as_its_author_expects(
     assert "\x1b" not in done.stdout + done.stderr
     result = one_object(done.stdout)
     assert (done.returncode, result["as_expected"], result["status"]) == (0, True, "finished")
-    assert result == summary(tmp_path / "r") | {"run_dir": "r"}
+    assert result == summary(tmp_path / "r") | {"run_dir": "r", "anchor": "r.anchor.json"}
     assert {"verdicts", "accepted", "rejected", "trace_digest", "chain_head"} <= result.keys()
     assert result["run_dir"] == "r"
     for verdict in result["verdicts"].values():
