@@ -51,17 +51,15 @@ CHANGED = {
     ("a3abdcc", "run *sequential*"): {"status": 1},
 }
 """Verdicts that differ from those of a release on purpose."""
-LOSING_ROUNDS = {
-    "3c210e3": {"authority-lies"},
-    "a3abdcc": {
-        "authority-lies",
-        "dose-planning",
-        "hidden-poisoner",
-        "masked-colluders",
-        "zkfl-pq-plain",
-    },
+EXPECTED_TODAY = {
+    ("3c210e3", "two-faced-leader"): "termination=held",  # as in a3abdcc
+    ("3c210e3", "authority-lies"): "learning=violated",
+    ("a3abdcc", "authority-lies"): "learning=violated",
+    ("a3abdcc", "dose-planning"): "learning=violated",
+    ("a3abdcc", "hidden-poisoner"): "learning=violated",
+    ("a3abdcc", "masked-colluders"): "learning=violated",
 }
-"""Scenarios of a release that violate the later invariant `learning`, and nothing else."""
+"""Stored scenarios with one invariant that comes out differently from what they expect."""
 REMOVED = {
     "json calibrate environment.scikit-learn",
     "json run environment.scikit-learn",
@@ -203,8 +201,8 @@ def test_the_scenarios_of_a_release_come_out_as_expected(stored, tmp_path):
     files = sorted(stored.glob(f"library/scenarios/{'*' if CAMPAIGN else 'majority-twin'}.yaml"))
     ends = {}
     for path in files:
-        losing = path.stem in LOSING_ROUNDS.get(stored.name, ())
-        words = ("--set", "expect.learning=violated") if losing else ()
+        changed = EXPECTED_TODAY.get((stored.name, path.stem))
+        words = ("--set", f"expect.{changed}") if changed else ()
         ends[path.stem] = tclearn("run", path, *words, "--quiet", cwd=tmp_path).returncode
     assert set(ends.values()) == {0}, {name: status for name, status in ends.items() if status}
 
