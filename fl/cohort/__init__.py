@@ -35,6 +35,7 @@ __all__ = [
     "Share",
     "ageing",
     "arrays",
+    "arrivals",
     "breast_cancer",
     "check_apart",
     "check_rows",
@@ -47,6 +48,7 @@ __all__ = [
     "hospital_count",
     "joined",
     "oddities",
+    "patient_ids",
     "proposal",
     "quality",
     "recipes",
@@ -56,6 +58,7 @@ __all__ = [
     "spec",
     "split",
     "summary",
+    "timeline",
     "units",
     "zkfl_pq",
 ]

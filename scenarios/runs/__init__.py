@@ -23,6 +23,7 @@ __all__ = [
     "running",
     "screening",
     "summary",
+    "vault_model",
     "walk",
     "wiretap",
     "words",

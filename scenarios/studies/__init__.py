@@ -2,6 +2,7 @@
 
 __all__ = [
     "axes",
+    "bounds",
     "calibration",
     "cell",
     "coordinate",

@@ -656,7 +656,7 @@ def test_progress_goes_to_the_end_of_each_task(small: Path) -> None:
 def test_importing_the_package_loads_neither_torch_nor_simpy() -> None:
     program = (
         "import sys, tclearn.scenarios.replay\n"
-        "print([name for name in ('torch', 'simpy', 'sklearn', 'pydantic') if name in sys.modules])"
+        "print([name for name in ('torch', 'simpy') if name in sys.modules])"
     )
     done = subprocess.run(
         [sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=True

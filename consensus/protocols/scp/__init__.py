@@ -15,4 +15,12 @@ the papers leave open follow stellar-core ``src/scp``.
 from .node import ScpNode
 from .timeouts import BALLOT_TIMER, NOMINATION_TIMER, ScpTimeouts
 
-__all__ = ["BALLOT_TIMER", "NOMINATION_TIMER", "ScpNode", "ScpTimeouts", "leaders", "order"]
+__all__ = [
+    "BALLOT_TIMER",
+    "NOMINATION_TIMER",
+    "ScpNode",
+    "ScpTimeouts",
+    "leaders",
+    "order",
+    "timeouts",
+]
