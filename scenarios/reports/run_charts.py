@@ -50,7 +50,7 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
                 "points",
                 "circle" if kind == "accepted" else "cross",
                 notes=tuple(
-                    f"round {row.height}: {percent(row.global_score)}, {name}\n"
+                    f"height {row.height}: {percent(row.global_score)}, {name}\n"
                     f"proposed by {row.proposer}, {row.accept_count} for, "
                     f"{row.reject_count} against"
                     for row in _rows(chosen)
@@ -61,7 +61,7 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
         "accuracy",
         "Score of each candidate on G",
         f"The score is {run.scenario.validation.score}. The line is the current model.",
-        ChartAxis("round", whole=True),
+        ChartAxis("height", whole=True),
         ChartAxis("score on G", percent=True),
         tuple(line for line in lines if line.x),
         spans,
@@ -95,7 +95,7 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
                 "line+points" if kind == "accepted" else "points",
                 "circle" if kind == "accepted" else "cross",
                 notes=tuple(
-                    f"round {height}: loss {loss:.4g}, {name}"
+                    f"height {height}: loss {loss:.4g}, {name}"
                     for height, loss in zip(chosen["height"], losses, strict=True)
                 ),
             )
@@ -104,7 +104,7 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
         "loss",
         "Loss of each candidate on G",
         "Cross entropy on a logarithmic scale. An infinite loss is a gap.",
-        ChartAxis("round", whole=True),
+        ChartAxis("height", whole=True),
         ChartAxis("cross entropy", log=True),
         tuple(line for line in lines if line.x),
         spans,
@@ -151,7 +151,7 @@ def _scores(
         f"Scores on {letter}",
         f"Each hospital's measurement on {letter}, {whose}. A cross marks a rejection, a gap a "
         "score that was not measured.",
-        ChartAxis("round"),
+        ChartAxis("height"),
         ChartAxis(""),
         tuple(map(str, slots)),
         tuple(hospitals),
@@ -181,7 +181,7 @@ def _score_note(
     score = "not measured" if value is None else percent(value * _MILLION)
     reason = refused.get((slot, hospital))
     judged = "accepted" if reason is None else f"refused: {reason}"
-    return f"{hospital}, round {slot}\n{letter}: {score}\n{judged}"
+    return f"{hospital}, height {slot}\n{letter}: {score}\n{judged}"
 
 
 def _in_order(run: RunResult, names: Iterable[str]) -> list[str]:

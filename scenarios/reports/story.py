@@ -1,12 +1,16 @@
 """A run in a sentence or two: what went wrong, and what the coalition made of it."""
 
 from collections.abc import Iterator, Sequence
+from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from tclearn.ledger.audit.charges import ProvenFault
+from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.errors import StoreError
 
 from ..runs.errors import ReportError
 from ..runs.results import RunResult
+from ..runs.walk import ChainStep, walk
 from ..scenario.faults import Crash, Partition
 from ..scenario.scenario import Scenario
 from ..text.words import listed, plural, seconds
@@ -22,7 +26,7 @@ def story(run: RunResult, charged: Sequence[ProvenFault]) -> str:
     """Tell what happened in a run; empty where it left nothing to tell."""
     sentences = [*_violated(run), *_convicted(charged), *_disturbed(run.scenario)]
     try:
-        poisoned = list(_poisoned(run.updates, run.rounds))
+        poisoned = list(_poisoned(run))
     except ReportError:
         poisoned = []  # the run was stopped before it wrote its tables
     return " ".join(f"{each}." for each in (*sentences, *(poisoned or _judged(run))))
@@ -55,18 +59,35 @@ def _convicted(charged: Sequence[ProvenFault]) -> Iterator[str]:
         yield f"{_named(names, 'hospital')} {verb} convicted by signed evidence"
 
 
-def _poisoned(updates: "pd.DataFrame", rounds: "pd.DataFrame") -> Iterator[str]:
+def _poisoned(run: RunResult) -> Iterator[str]:
+    updates, rounds = run.updates, run.rounds
     chosen = updates[updates["poisoned"]]
     if chosen.empty:
         return
     hospitals = list(dict.fromkeys(map(str, chosen["hospital"])))
     slots = sorted({int(each) for each in chosen["slot"]})
-    where = _named([str(slot) for slot in slots], "round")
-    where = (
-        where if len(slots) > NAMES_MAX else f"{'round' if len(slots) == 1 else 'rounds'} {where}"
-    )
+    where = _when(run, slots)
     fates = [str(each) for each in chosen["fate"]]
     yield f"{_named(hospitals, 'hospital')} poisoned {where}; {_fate(fates, slots, rounds)}"
+
+
+def _when(run: RunResult, slots: Sequence[int]) -> str:
+    """Name the rounds of learning of some slots, or the slots if the ledger does not reach them."""
+    try:
+        steps = islice(walk(reference_of(run.path).directory), max(slots))
+        round_of = {
+            step.after.height + 1: step.after.round_count + 1
+            for step in steps
+            if isinstance(step, ChainStep)
+        }
+    except StoreError:
+        round_of = {}
+    unit, numbers = "slot", slots
+    if all(slot in round_of for slot in slots):
+        unit, numbers = "round", sorted({round_of[slot] for slot in slots})
+    if len(numbers) > NAMES_MAX:
+        return plural(len(numbers), unit)
+    return f"{unit}{'' if len(numbers) == 1 else 's'} {listed([str(each) for each in numbers])}"
 
 
 def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") -> str:
@@ -79,8 +100,11 @@ def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") ->
         subject = {1: "it became", 2: "both became"}.get(accepted, f"all {accepted} became")
         return f"{subject} part of the model"
     left_out = len(fates) - refused - accepted
+    if len(fates) == 1:
+        return "it was left out"
     counts = {"refused": refused, "accepted": accepted, "left out": left_out}
-    return "of these updates, " + listed([f"{n} were {what}" for what, n in counts.items() if n])
+    parts = [f"{n} {'was' if n == 1 else 'were'} {what}" for what, n in counts.items() if n]
+    return f"of these updates, {listed(parts)}"
 
 
 def _by(slots: Sequence[int], rounds: "pd.DataFrame") -> str:

@@ -11,7 +11,7 @@ from tclearn.scenarios.scenario.load import parse
 def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) -> None:
     """And not on their collection, which all accept."""
     found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=["rounds=3"])
-    assert story(found, ()) == "hospital-4 poisoned round 6; it was refused by 5 of 5."
+    assert story(found, ()) == "hospital-4 poisoned round 3; it was refused by 5 of 5."
 
 
 def test_a_split_that_names_no_hospital_is_listed() -> None:
