@@ -1,4 +1,4 @@
-# With how many hospitals does an adversary of one's own break a protocol?
+# With how many hospitals does a custom adversary break a protocol?
 #   tclearn study examples/adversary.yaml --allow-code
 study: adversary
 description: How many hospitals the adversaries of examples/adversary.py need to break Tendermint.

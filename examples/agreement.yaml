@@ -1,4 +1,4 @@
-# Four hospitals agree by a protocol of one's own:
+# Four hospitals agree by a custom protocol:
 #   tclearn run examples/agreement.yaml --allow-code
 #   tclearn explore examples/agreement.yaml --allow-code
 scenario: agreement

@@ -1,4 +1,4 @@
-# How long do protocols take? Those of one's own stand beside the built-in ones, in one chart:
+# How long do protocols take? Compare custom and built-in protocols in one chart:
 #   tclearn study examples/latency.yaml --allow-code
 #   tclearn report studies/latency
 study: latency

@@ -1,4 +1,4 @@
-# A rule, an attack and a check of one's own, all in one file:
+# A custom rule, attack and check, all in one file:
 #   tclearn run examples/learning.yaml --allow-code
 scenario: learning
 description: Seven hospitals combine updates by a rule of their own; two of them collude.

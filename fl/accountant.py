@@ -105,7 +105,7 @@ def _library() -> Any:
         import dp_accounting.pld
     except ImportError:
         raise SpecError(
-            "privacy is accounted for by dp-accounting; install it with: "
+            "privacy accounting needs dp-accounting; install it with: "
             + pip_install("dp-accounting")
         ) from None
     return dp_accounting

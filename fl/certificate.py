@@ -37,7 +37,7 @@ def certified(spec: ModelSpec, weights: Weights, samples: Samples, moved: float)
         DataError: The samples are not made for this model.
     """
     if not spec.is_linear:
-        raise SpecError("a model that is not linear has no such certificate")
+        raise SpecError("only linear models can be certified")
     features, labels = as_tensors(spec, samples)
     scores = logits(weights, features).double()
     own = scores.gather(1, labels[:, None])

@@ -99,7 +99,7 @@ def _check_collection(state: ChainState, candidate: CollectionCandidate) -> None
         expected = "a model" if state.collection else "updates that are not hidden"
         raise Violation("BAD_COLLECTION", expected, "a collection")
     if state.epoch is None or candidate.epoch != state.epoch.value:
-        raise Violation("BAD_EPOCH", "updates under the keys in force", candidate.epoch.hex())
+        raise Violation("BAD_EPOCH", "updates under the current keys", candidate.epoch.hex())
     authors = frozenset(entry.author for entry in candidate.updates)
     needed = state.search.authors_min(state.epoch.threshold)
     if len(authors) < needed or not authors <= set(state.epoch.said.members):
@@ -120,7 +120,7 @@ def _check_contributions(
     if state.round_count >= rounds:
         raise Violation("BAD_ROUND", f"at most {rounds} rounds of learning", "another model")
     if state.needs_keys:
-        raise Violation("BAD_EPOCH", "new keys before anything is learned", "a contribution")
+        raise Violation("BAD_EPOCH", "new keys before the next round", "a contribution")
     if candidate.base != state.model.tensors:
         raise Violation(
             "BAD_BASE", f"the accepted model {state.model.tensors.hex()}", candidate.base.hex()
@@ -171,7 +171,7 @@ def _check_count(state: ChainState, notice: MembershipNotice) -> None:
 def _check_epoch(state: ChainState, candidate: EpochCandidate) -> None:
     rule = state.genesis.epochs
     if rule is None or not state.needs_keys:
-        raise Violation("BAD_EPOCH", "the keys in force, which still serve", "new ones")
+        raise Violation("BAD_EPOCH", "the current keys, which are still valid", "new ones")
     check_epoch(rule, candidate, state.epoch, state.height + 1, state.members, state.convicted)
 
 

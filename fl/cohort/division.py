@@ -199,7 +199,7 @@ def _check_sites(dataset: Dataset, hospital_count: int, wards: int, left: Labels
     """Check that there is a hospital for each site, and that each has patients enough."""
     names = dataset.site_names
     if not names:
-        raise SplitError("partition", f"{dataset.name} does not say where its rows are from")
+        raise SplitError("partition", f"{dataset.name} has no site information")
     if hospital_count != len(names) * wards:
         each = "one for each of" if wards == 1 else f"{wards} for each of"
         raise SplitError(

@@ -47,7 +47,7 @@ def of_numbers(
         if _counts_rows(present):
             yield _ROW_COUNTER
         elif _ID.search(re.sub("(?<=[a-z])(?=[A-Z])", " ", name).lower()):
-            yield "is another number in each row: an id? drop it"
+            yield "is a different number in each row: an id? drop it"
     elif whole and len(values) > len(present) / CODES_MAX and re.search(r"(?i)(\b|_)id$", name):
         yield "looks like an id: name it under data.patient, or drop it"
     elif whole and 2 < len(values) <= CODES_MAX and values[-1] < 100:
@@ -185,7 +185,7 @@ def _tells(column: Measurements, labels: Labels) -> Iterator[str]:
 
 def _alone(share: float) -> str:
     return (
-        f"tells the outcome by itself for {100 * share:.1f} % of the rows: was it known before the "
+        f"alone predicts the outcome for {100 * share:.1f} % of the rows: was it known before the "
         f"outcome?"
     )
 

@@ -46,7 +46,7 @@ def classes(
         return _positive(where, found, spec)
     for group in alike([text for text in found.texts if as_number(text) is None]):
         said = " and ".join(map(shown, group))
-        raise DataError(f"{where}: the classes {said} differ in spelling only; write them alike")
+        raise DataError(f"{where}: the classes {said} differ in spelling only; use one spelling")
     if places is not None:
         _check_one_form(where, found, places, site_names)
     found = indexed(where, found)

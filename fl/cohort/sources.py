@@ -41,7 +41,7 @@ def read_described(
     if suffixes == {HEART_SUFFIX}:
         spec = HEART if spec is None else replace(HEART, merge=spec.merge)
     if spec is None:
-        raise DataError(f"{paths[0]}: say which column is learned")
+        raise DataError(f"{paths[0]}: name the label column")
     from .columns import dataset_of  # Arrow loads here: whoever learns from no table needs it not
 
     tables = {site: read_table(path, spec) for site, path in files.items()}

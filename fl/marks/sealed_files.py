@@ -123,4 +123,4 @@ def _read_seal(path: Path) -> Seal:
         rows = tuple(Digest(bytes.fromhex(each)) for each in said["leaves"])
         return Seal(rows, bytes.fromhex(said["signature"]))
     except (ValueError, KeyError, TypeError, RecursionError):
-        raise SealError(f"{path} is no seal of tclearn") from None
+        raise SealError(f"{path} is not a tclearn seal") from None

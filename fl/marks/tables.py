@@ -72,7 +72,7 @@ def trace_table(
     """
     chosen = measured_columns(original) & np.isfinite(suspect).any(0)
     if not chosen.any() or not len(suspect):
-        raise DataError("the table that turned up has none of the measurements of the original")
+        raise DataError("the suspect table has none of the measurements of the original")
     scale = _scale(original)
     known, seen = (np.nan_to_num((each / scale)[:, chosen]) for each in (original, suspect))
     _, rows = cKDTree(known).query(seen)

@@ -48,7 +48,7 @@ def scorer_of(spec: ModelSpec, weights: Weights, volunteers: Features) -> Scorer
         SpecError: It has more than two classes or more than one hidden layer.
     """
     if spec.class_count != 2:
-        raise SpecError(f"screening tells 2 classes apart, and the model has {spec.class_count}")
+        raise SpecError(f"screening needs 2 classes, and the model has {spec.class_count}")
     if len(spec.hidden) > 1:
         raise SpecError(
             f"a model with {len(spec.hidden)} hidden layers needs {2 * len(spec.hidden)} encrypted "

@@ -127,7 +127,7 @@ def _refuse(
         raise DataError(f"{where}: {shown(text)} is infinite; give a finite number")
     if found.unclear[row]:
         raise DataError(
-            f'{where}: {unclear(text)}; say what stands before decimals: data.decimal: "." or ","'
+            f'{where}: {unclear(text)}; set the decimal separator: data.decimal: "." or ","'
         )
     many = f" ({len(rows)} of {len(odd)} cells are not numbers)" if len(rows) > 1 else ""
     if orders:

@@ -29,8 +29,8 @@ NEED_DATA: Final = (
         "ones. Given the data, --level L5 repeats each training."
     ),
     (
-        "Earlier commitments were not opened, because their salts are destroyed. Who has withdrawn "
-        "is taken from each hospital's own register."
+        "Earlier commitments were not opened, because their salts are destroyed. Withdrawals "
+        "are taken from each hospital's own register."
     ),
 )
 """What only an auditor with the data can rule out."""

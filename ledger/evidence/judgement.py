@@ -306,7 +306,7 @@ def _check_false_proof(evidence: FalseProof, court: SealContext) -> Conviction:
     entry, rule = evidence.entry, court.genesis.norm
     author, slot = entry.author, evidence.slot
     if rule is None:
-        raise Violation("NO_CONTRADICTION", "a coalition that asks for proofs", "one that does not")
+        raise Violation("NO_CONTRADICTION", "a coalition that requires proofs", "one that does not")
     _check_update_signed(evidence, court)
     place = slot, evidence.parent, evidence.base
     try:

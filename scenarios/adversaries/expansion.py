@@ -49,7 +49,7 @@ def plan_split(quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool) -
     """
     found = minimum_splitting(quorum_sets, deletion=deletion)
     if found is None:
-        return SplitPlan(None, (), (), "no set of liars splits these quorum sets")
+        return SplitPlan(None, (), (), "these quorum sets have no splitting set")
     return carried_out(found, quorum_sets, faulty, deletion=deletion)
 
 
@@ -69,7 +69,9 @@ def plan_split_by(
         return SplitPlan(None, tuple(liars), (), "there are no two others to split")
     vain = Splitting(frozenset(liars), (frozenset(rest[::2]), frozenset(rest[1::2])))
     faults = carried_out(vain, quorum_sets, None, deletion=False).faults
-    return SplitPlan(None, tuple(liars), faults, "these liars do not split the others")
+    return SplitPlan(
+        None, tuple(liars), faults, "these Byzantine hospitals cannot split the others"
+    )
 
 
 def carried_out(

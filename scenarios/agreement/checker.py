@@ -179,7 +179,7 @@ class Checker:
             return Finding(Status.HELD, "every correct hospital decided every slot")
         late = f"{min(self._waiting)} and {len(self._waiting) - 1} more did not decide"
         if quiet:
-            return Finding(Status.VIOLATED, f"{late}, and nothing is left to happen")
+            return Finding(Status.VIOLATED, f"{late}, and no events remain")
         return Finding(Status.UNDECIDED, f"{late} in time")
 
     def _statements(self, instance: str, slot: int) -> list[Statement]:

@@ -250,7 +250,7 @@ def _plan_of(scenario: Scenario, coalition: Coalition) -> RunPlan:
     )
     if plan.adversary is not None and scenario.ledger.barrier_every is not None:
         path = ("ledger", "barrier_every")
-        raise MisfitError(path, "no run goes on with what an adversary remembered; remove it")
+        raise MisfitError(path, "an adversary's state cannot be resumed; remove it")
     return plan
 
 

@@ -216,7 +216,7 @@ def _written(cells: NumericTable, marked: NDArray[np.float64], kept: Collection[
     changed = (marked != cells.values) & np.isfinite(marked)
     changed[:, [name in kept for name in table.names]] = False
     if not changed.any():
-        raise MarkError(f"{table.path}: no cell was changed, so that the copy would carry no mark")
+        raise MarkError(f"{table.path}: no cell was changed, so the copy would carry no mark")
     columns = []
     for index, column in enumerate(table.columns):
         texts = column.to_pylist()

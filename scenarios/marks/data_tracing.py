@@ -60,7 +60,7 @@ def _trace_cells(
     decimal: Sign | None,
 ) -> tuple[Match, ...]:
     if original is None:
-        raise MarkError("a table is compared with the one that was handed out; give it: --original")
+        raise MarkError("a table is compared with its unmarked original; give it: --original")
     known = read_cells(original, decimal)
     seen = read_cells(file, like=known)
     suspect = np.full((len(seen.values), len(known.table.names)), np.nan)

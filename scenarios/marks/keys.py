@@ -33,5 +33,7 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
     except ValueError:
         key = b""
     if len(key) != KEY_SIZE:
-        raise MarkError(f"{path} is no key of a mark: expected {2 * KEY_SIZE} hexadecimal digits")
+        raise MarkError(
+            f"{path} is not a watermark key: expected {2 * KEY_SIZE} hexadecimal digits"
+        )
     return key

@@ -117,7 +117,7 @@ def embed_mark(
     pin()
     there = with_data(scenario, run, None)
     if there is None:
-        raise MarkError(f"the data of {run} were not found, and a mark is learned with them")
+        raise MarkError(f"the data of {run} were not found, and watermarking needs them")
     cohort = divided(there, stream_seed(scenario.seed, "cohort"))
     samples = cohort.shares[scenario.hospitals.index(owner)].train
     file = to_bytes(embed(found.spec, found.weights, samples, MARKING, secret, bits))
@@ -182,7 +182,7 @@ def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
         raise MarkError(f"no copy was handed out of {run}; tclearn export-model RUN --for MEMBER")
     secret = read_key(run / MARKS_FOLDER / KEY_FILE)
     if any(each.key != key_digest(secret) for each in copies):
-        raise MarkError(f"{run / MARKS_FOLDER / KEY_FILE} is not the key that the copies have")
+        raise MarkError(f"{run / MARKS_FOLDER / KEY_FILE} is not the key of the copies")
     given = sorted({(each.height, each.name) for each in copies})
     found: dict[int, tuple[Match, ...]] = {}
     for height in sorted({height for height, _ in given}):
@@ -217,5 +217,5 @@ def _member(name: str, source: RecordedModel) -> NodeId:
         MarkError: There is none of that name.
     """
     if name not in source.keys:
-        raise MarkError(f"{name} is no member; there are {', '.join(sorted(source.keys))}")
+        raise MarkError(f"{name} is not a member; members are {', '.join(sorted(source.keys))}")
     return NodeId(name)

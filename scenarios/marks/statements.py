@@ -73,7 +73,7 @@ def checked(
     except (ValueError, KeyError, TypeError, RecursionError):
         raise MarkError("expected a signed statement, found something else") from None
     if node not in keys:
-        raise MarkError(f"signed by {node[:64]!r}, who is no member of the coalition")
+        raise MarkError(f"signed by {node[:64]!r}, who is not a member of the coalition")
     try:
         verify(keys[NodeId(node)], signature, _preimage(payload), None)
     except SignatureError:
@@ -81,7 +81,7 @@ def checked(
     try:  # what follows was signed by a member, who may write nonsense all the same
         subject, predicate = _read(payload, kind)
     except (ValueError, KeyError, TypeError, RecursionError):
-        raise MarkError(f"{node} signed something else than a statement {kind}") from None
+        raise MarkError(f"{node} signed something other than a statement {kind}") from None
     return NodeId(node), subject, predicate
 
 

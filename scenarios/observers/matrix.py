@@ -184,7 +184,7 @@ def _observers(
         low, high = sorted((one, other))
         return tap.broken_session(tap.exchanges[low, high])
 
-    yield "who listens on the network", Knowledge(coalition, _NOBODY, epochs), members(_NOBODY)
+    yield "network eavesdropper", Knowledge(coalition, _NOBODY, epochs), members(_NOBODY)
     for year, fallen in steps(
         years, suite, encrypts=bool(coalition.sum_keys), makes_keys=bool(epochs)
     ):

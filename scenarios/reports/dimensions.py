@@ -59,14 +59,16 @@ def _byzantine_tolerance(measured: Measured) -> Dimension:
         len(measured.invariants),
     )
     if tolerated is None:
-        return _unmeasured(name, formula, "what the quorum sets tolerate was not settled in time")
+        return _unmeasured(
+            name, formula, "the fault tolerance was not computed within the time limit"
+        )
     if not total:
-        return _unmeasured(name, formula, "the run says nothing of its invariants")
+        return _unmeasured(name, formula, "the run reports no invariants")
     ratio = min(1.0, tolerated / third) if third else 0.0
     broken = sorted(each for each, status in measured.invariants.items() if status != "held")
     outcome = f"{', '.join(broken)} did not hold" if broken else "all invariants held"
     sentence = (
-        f"whoever they are, {tolerated} hospitals may fail or lie, where a third allows {third};"
+        f"any {tolerated} hospitals may fail or lie, where a third allows {third};"
         f" in this run {outcome}"
     )
     inputs = (
@@ -79,7 +81,7 @@ def _byzantine_tolerance(measured: Measured) -> Dimension:
 
 
 def _gradient_privacy(measured: Measured) -> Dimension:
-    name, formula = "gradient privacy", "1 - updates that whoever taps the links reads / updates"
+    name, formula = "gradient privacy", "1 - updates that an eavesdropper reads / updates"
     recorded, traffic = measured.recorded, measured.traffic
     if recorded is None or traffic is None:
         return _unmeasured(name, formula, "the run has no tables of its traffic")
@@ -98,7 +100,7 @@ def _gradient_privacy(measured: Measured) -> Dimension:
     if by_model:
         ways.append(f"{recorded.alone_count} as the difference of two models in a row")
     if by_update:
-        ways.append(f"{together} on the way to whoever leads the round")
+        ways.append(f"{together} on the way to the leader")
     how = f"in clear: {' and '.join(ways)}" if ways else "hidden" if hidden else "sealed"
     if measured.encrypts_updates:
         how += " from outsiders, but a malicious member can decrypt them"
@@ -108,13 +110,13 @@ def _gradient_privacy(measured: Measured) -> Dimension:
     )
     inputs = (
         ("updates", recorded.update_count),
-        ("updates that whoever taps the links reads", round(seen, 6)),
+        ("updates that an eavesdropper reads", round(seen, 6)),
     )
     return Dimension(name, 1 - seen / recorded.update_count, formula, inputs, sentence)
 
 
 def _channel_confidentiality(measured: Measured) -> Dimension:
-    sentence = "{clear} of {size} bytes can be read by whoever taps a link{why}"
+    sentence = "{clear} of {size} bytes can be read by an eavesdropper{why}"
     return _of_bytes(measured, "channel confidentiality", "readable bytes", sentence)
 
 
@@ -144,7 +146,7 @@ def _verifiability(measured: Measured) -> Dimension:
 
 def _long_term_security(measured: Measured) -> Dimension:
     sentence = (
-        "whoever keeps the traffic until there is a quantum computer reads {clear} of {size} "
+        "an attacker with recorded traffic and a quantum computer reads {clear} of {size} "
         "bytes{why}"
     )
     read = "bytes that a recorder reads"
@@ -178,7 +180,7 @@ def _of_bytes(
     if traffic is None or traffic.clear_share() is None:
         return _unmeasured(name, formula, "the run has no tables of its traffic")
     size, clear = sum(traffic.size_bytes.values()), sum(traffic.clear_bytes.values())
-    why = ": no message is sealed" if clear == size else ""
+    why = ": no message is encrypted" if clear == size else ""
     if (wire := measured.wire) is not None and wire.sent:
         size, clear = wire.sent, wire.readable_later if later else wire.readable
         why = f" (tried on every message{' with the X25519 private keys' if later else ''})"

@@ -147,7 +147,7 @@ def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) ->
 
 
 def is_post_quantum(algorithm: str) -> bool:
-    """Whether signatures of an algorithm stand against a quantum computer (FIPS 204 do)."""
+    """Whether signatures of an algorithm are post-quantum (FIPS 204 do)."""
     return algorithm in ML_DSA
 
 

@@ -78,7 +78,7 @@ def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, 
             "III",
             "privacy and data governance",
             True,
-            "federated learning: the model travels, records stay; commitments to data in genesis",
+            "federated learning: records stay local; the genesis commits to the data",
             _privacy(measured),
             "tclearn report RUN",
         ),
@@ -86,7 +86,7 @@ def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, 
             "IV",
             "transparency",
             True,
-            "every candidate, verdict and reason stands on the ledger, signed by its author",
+            "every candidate, verdict and reason is on the ledger, signed by its author",
             _transparency(measured),
             "tclearn ledger export RUN",
         ),
@@ -102,7 +102,7 @@ def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, 
             "VI",
             "societal and environmental wellbeing",
             False,
-            "what a run costs is accounted for, stage by stage",
+            "the cost of a run is recorded for each stage",
             _wellbeing(measured),
             "tclearn report RUN",
         ),
@@ -110,7 +110,7 @@ def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, 
             "VII",
             "accountability",
             False,
-            "append-only replicas that anybody can audit; evidence convicts who contradicts itself",
+            "append-only replicas that anybody can audit; evidence convicts equivocators",
             _accountability(measured),
             "tclearn audit RUN --level L5",
         ),
@@ -124,7 +124,7 @@ def _oversight(measured: Measured) -> tuple[Check, ...]:
     opinions = 0 if recorded is None else recorded.opinion_count
     return (
         Check(
-            "no model becomes the coalition's without a vote",
+            "every accepted model passed a vote",
             accepted > 0 and _held(measured, "validity"),
             f"{accepted} models accepted, {refused} verdicts against candidates",
         ),
@@ -143,9 +143,9 @@ def _robustness(measured: Measured) -> tuple[Check, ...]:
             f"{measured.held_count} of {total} held",
         ),
         Check(
-            "some hospital may fail or lie",
+            "a Byzantine hospital is tolerated",
             bool(measured.tolerated_count),
-            _count(measured.tolerated_count, "tolerated, whichever they are"),
+            _count(measured.tolerated_count, "tolerated in the worst case"),
         ),
         Check(
             "models and records are authentic",
@@ -154,7 +154,7 @@ def _robustness(measured: Measured) -> tuple[Check, ...]:
             " signatures verified",
         ),
         Check(
-            "communication is ciphered",
+            "traffic is encrypted",
             clear is not None and clear < 1,
             "not measured" if clear is None else f"{clear:.0%} of the bytes sent are readable",
         ),
@@ -171,7 +171,7 @@ def _privacy(measured: Measured) -> tuple[Check, ...]:
     stay = "records" not in stages
     return (
         Check(
-            "records stay where they are",
+            "records stay at their hospital",
             bool(stages) and stay,
             f"sent: {', '.join(stages)}{'; no records' if stay else ''}"
             if stages
@@ -183,9 +183,9 @@ def _privacy(measured: Measured) -> tuple[Check, ...]:
             f"{stated} of {members} members in the genesis",
         ),
         Check(
-            "models and updates are ciphered on their way",
+            "models and updates are encrypted in transit",
             clear == 0,
-            "not measured" if clear is None else f"{clear:.0%} of their bytes are in clear",
+            "not measured" if clear is None else f"{clear:.0%} of their bytes are plaintext",
         ),
         Check(
             "the update of a single hospital is hidden",
@@ -203,7 +203,7 @@ def _transparency(measured: Measured) -> tuple[Check, ...]:
         return (Check("the history can be read", False, "no replica can be read"),)
     return (
         Check(
-            "who contributed to a model can be traced",
+            "contributions to a model are traceable",
             0 < recorded.update_count == recorded.attested_count,
             f"{recorded.attested_count} of {recorded.update_count} updates signed by their authors",
         ),
@@ -237,7 +237,7 @@ def _fairness(measured: Measured, tolerated_loss_ppm: int) -> tuple[Check, ...]:
     recorded = measured.recorded
     return (
         Check(
-            "everybody takes part",
+            "every hospital contributes",
             recorded is not None and recorded.contributor_count == recorded.hospital_count,
             "not measured"
             if recorded is None
@@ -289,7 +289,7 @@ def _accountability(measured: Measured) -> tuple[Check, ...]:
             "findings",
         ),
         Check(
-            "evidence convicts liars and nobody else",
+            "evidence convicts only Byzantine hospitals",
             _held(measured, "accountability"),
             measured.invariants.get("accountability", "not measured"),
         ),

@@ -73,7 +73,7 @@ def anchor_of(run: Path) -> Anchor:
     """
     replicas = tuple(_anchored(run, _head_at))
     if not replicas:
-        raise StoreError(f"{run} has no checkpoint yet: nothing was signed that could be anchored")
+        raise StoreError(f"{run} has no checkpoint yet, so there is nothing to anchor")
     return Anchor(_head_at(reference_of(run).directory, 0), replicas)
 
 

@@ -51,7 +51,7 @@ def read_table(path: Path, columns: Mapping[str, Kind]) -> pd.DataFrame:
         raise _damaged(path, what)
     short = [number for number, row in enumerate(rows, 2) if len(row) != len(header)]
     if short:
-        raise _damaged(path, f"row {short[0]} has not {len(header)} values")
+        raise _damaged(path, f"row {short[0]} does not have {len(header)} values")
     read = {}
     for name, kind in columns.items():
         place = header.index(name)

@@ -78,7 +78,7 @@ def rebuild(run: Path, genesis: Genesis, data: Path | None) -> RunInputs | tuple
     try:
         coalition = found(scenario)
     except (ScenarioError, FlError, CryptoError) as error:
-        raise IncomparableError(f"the coalition cannot be founded again: {error}") from None
+        raise IncomparableError(f"the genesis cannot be rebuilt: {error}") from None
     return tuple(_differences(coalition, genesis)) or RunInputs(scenario, coalition)
 
 

@@ -88,7 +88,7 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
     if there is None:
         files = ", ".join(str(file) for file in scenario.data.files.values())
         raise ReportError(
-            f"{run}: the data say what the model takes, and they were not found: {files}"
+            f"{run}: the data define the model's inputs, and they were not found: {files}"
         )
     file, seed = recorded_model(run, height).file, stream_seed(scenario.seed, "cohort")
     if isinstance(scenario.model, LogisticModel | MlpModel):

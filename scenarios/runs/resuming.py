@@ -32,9 +32,9 @@ def inputs_to_go_on(run: Path, data: Path | None) -> RunInputs:
     try:
         found = rebuild(run, genesis, data)
     except IncomparableError as error:
-        raise StoreError(f"{run} cannot go on: {error}") from None
+        raise StoreError(f"{run} cannot be resumed: {error}") from None
     if not isinstance(found, RunInputs):
-        raise StoreError(f"{run} cannot go on: {found[0]}")
+        raise StoreError(f"{run} cannot be resumed: {found[0]}")
     if found.scenario.ledger.barrier_every is None:
         raise StoreError(
             f"{run} cannot be resumed: its scenario has no barriers; set ledger.barrier_every to a "
@@ -48,7 +48,7 @@ def _check_replicas(run: Path, names: set[str]) -> None:
     """Resuming cuts every replica back to the barrier: refuse if that would reach other files."""
     for replica in replica_directories(run):
         if replica.name not in names:
-            raise StoreError(f"{run} cannot go on: it did not write {replica}; move that away")
+            raise StoreError(f"{run} cannot be resumed: it did not write {replica}; move that away")
         for path in (replica, replica / CHECKPOINTS_FOLDER, *contents(replica).own):
             if path.is_symlink():
-                raise StoreError(f"{run} cannot go on: {path} is a link; replace it by a copy")
+                raise StoreError(f"{run} cannot be resumed: {path} is a link; replace it by a copy")

@@ -107,7 +107,7 @@ class OwnAdversary:
         chance = Random(stream_seed(seed, "own-adversary"))  # noqa: S311 (it is to repeat itself)
         coalition = CoalitionView(hospitals, tuple(named), trust, chance)
         self._own = adversary.calling(
-            lambda: adversary.made(coalition), "when it was made", STEP_SECONDS_MAX
+            lambda: adversary.made(coalition), "during construction", STEP_SECONDS_MAX
         )
 
     def join(self, puppet: Puppet) -> None:

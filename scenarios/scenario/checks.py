@@ -208,7 +208,7 @@ def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterato
     elif protocol.quorum is None:
         yield path, "missing; say how many hospitals decide, such as 4"
     elif protocol.quorum > hospital_count:
-        found = f"found {protocol.quorum}: no quorum can ever meet"
+        found = f"found {protocol.quorum}: no quorum is possible"
         yield path, f"expected at most {hospital_count}, all hospitals, {found}"
 
 

@@ -310,7 +310,7 @@ def anchor(document: Document, files: Mapping[YamlPath, tuple[str, ...]], folder
                 found = str(_located(base, file))
                 if value.isprintable() and not found.isprintable():
                     raise ScenarioError(
-                        f"{document.place(path)}: {dotted(path)}: the name of its folder is no "
+                        f"{document.place(path)}: {dotted(path)}: the name of its folder is not "
                         f"printable text: {shown(str(Path(found).parent))}; rename the folder"
                     )
                 section[path[-1]] = found + name

@@ -235,7 +235,7 @@ def _link(attributes: Mapping[str, Any], hosts: Sequence[object], place: str) ->
     except ScenarioError as error:
         raise ScenarioError(f"{place}: {key}: {error}") from None
     if jitter is not None and not mean:
-        raise ScenarioError(f"{place}: jitter: belongs to a latency above zero")
+        raise ScenarioError(f"{place}: jitter: requires a latency above zero")
     return LinkSection.model_construct(
         latency=_latency(mean, jitter), loss_ppm=loss, bandwidth_bits_per_s=bandwidth
     )

@@ -190,13 +190,13 @@ def _breaks_in_trust(
     elif isinstance(notice, Trust) and not declares:
         yield (*path, "kind"), f"'trust' requires rule 'quorum-sets', found '{protocol.rule}'"
     elif declares and not notice.quorum_sets:
-        yield (*path, "quorum_sets"), "missing; say whom the members trust after it"
+        yield (*path, "quorum_sets"), "missing; give the quorum sets after the change"
     elif (
         declares
         and not isinstance(notice, Leave)
         and not {notice.hospital, DEFAULT} & notice.quorum_sets.keys()
     ):
-        missing = f"missing '{notice.hospital}'; say whom it trusts, or give a default"
+        missing = f"missing '{notice.hospital}'; give its quorum set or a default"
         yield (*path, "quorum_sets"), missing
     elif notice.quorum_sets and not declares:
         yield (*path, "quorum_sets"), f"requires rule 'quorum-sets', found '{protocol.rule}'"

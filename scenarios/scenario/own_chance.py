@@ -106,7 +106,7 @@ def _repeatable(module: ModuleType) -> ModuleType:
 
 def _refusing(name: str) -> Callable[..., Any]:
     def refuse(*_: Any, **__: Any) -> Any:
-        raise ChanceError(f"{name} gives another result in every replay; use random.Random(seed)")
+        raise ChanceError(f"{name} gives a new result in every replay; use random.Random(seed)")
 
     return refuse
 

@@ -60,7 +60,7 @@ _BOOLEANS: Final = {
 _ADVICE: Final[Mapping[str, str]] = {
     "found character '\\t'": "found a tab; indent with spaces",
     "mapping values are not allowed": (
-        "found ':' where no key can stand; check the indentation, "
+        "found ':' where no key is allowed; check the indentation, "
         "and put text that contains ': ' in quotes"
     ),
     "expected <block end>": "the indentation does not match the lines above",
@@ -189,7 +189,7 @@ class _Reader:
         self._count += 1
         if self._count > VALUES_MAX:
             few = f"expected at most {VALUES_MAX} values, found more"
-            raise self._fault(_line(event), f"{few}; links and delays may stand in files")
+            raise self._fault(_line(event), f"{few}; put links and delays in files")
         if len(path) > DEPTH_MAX:
             raise self._fault(_line(event), f"expected at most {DEPTH_MAX} levels, found more")
         if isinstance(event, MappingStartEvent):
@@ -224,7 +224,7 @@ class _Reader:
             here = (*path, key)
             if key in entries:
                 first = self._lines[here]
-                sentence = f"{dotted(here)}: this key stands in line {first} already; remove one"
+                sentence = f"{dotted(here)}: this key is in line {first} already; remove one"
                 raise self._fault(_line(event), sentence)
             self._lines[here] = _line(event)
             entries[key] = self._value(next(self._events), here)

@@ -44,7 +44,7 @@ class Diagnoses:
         """Sensitivity and specificity in words, each under its name."""
         return (
             ("sensitivity", _rate(self.missed, self.ill, "ill patients missed")),
-            ("specificity", _rate(self.false_alarms, self.healthy, "healthy patients called ill")),
+            ("specificity", _rate(self.false_alarms, self.healthy, "healthy patients flagged")),
         )
 
 

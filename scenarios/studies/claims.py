@@ -155,7 +155,7 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
                 yield (*path, "rates"), f"applies to rates, found a {question}"
         elif expected.means is not None:
             if question != "mean":
-                yield (*path, "means"), f"belongs to means, found a {question}"
+                yield (*path, "means"), f"applies to means, found a {question}"
         elif not set(told) & set(_COMPARISONS):
             yield (
                 path,

@@ -50,21 +50,21 @@ _Judgement = tuple[str, bool, str]
 
 def _of_theory(where: Mapping[str, Any], results: Results) -> _Judgement:
     """Every located threshold is the theory's, wherever theory says something."""
-    sentence = f"every threshold{_where(where)} is where theory has it"
+    sentence = f"every threshold{_where(where)} matches theory"
     chosen = [each for each in results["thresholds"] if matches(each["axes"], where)]
     compared = [each for each in chosen if each["theory_interval"] is not None]
     apart = [each for each in compared if not each["agrees"]]
     if not compared:
-        return sentence, False, "theory says nothing of any of them"
+        return sentence, False, "theory predicts none of them"
     if apart:
         shown = [
             f"{_cell(each)}: {_located(each)}, in theory {threshold_words(each['theory_interval'])}"
             for each in apart[:SHOWN_MAX]
         ]
-        return sentence, False, f"{len(apart)} of {len(compared)} are not: {_more(shown, apart)}"
-    found = f"{len(compared)} of {len(compared)} are"
+        return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
+    found = f"{len(compared)} of {len(compared)} do"
     silent = len(chosen) - len(compared)
-    return sentence, True, f"{found}; of {silent} theory says nothing" if silent else found
+    return sentence, True, f"{found}; {silent} without a prediction" if silent else found
 
 
 _DOUBT: Final = 0.01
@@ -95,7 +95,7 @@ def _of_estimates(
     chosen = [each for each in results["cells"] if matches(each["axes"], where)]
     compared = [each for each in chosen if each["estimate"]["theory"] is not None]
     if not compared:
-        return sentence, False, "theory says nothing of any of them"
+        return sentence, False, "theory predicts none of them"
     apart = [(_cell(each), each["estimate"]) for each in compared if not fits(each, len(compared))]
     if apart:
         shown = [
@@ -105,7 +105,7 @@ def _of_estimates(
         return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
     found = f"{len(compared)} of {len(compared)} do"
     silent = len(chosen) - len(compared)
-    return sentence, True, f"{found}; of {silent} theory says nothing" if silent else found
+    return sentence, True, f"{found}; {silent} without a prediction" if silent else found
 
 
 def _chance(cell: Results) -> float:

@@ -82,10 +82,10 @@ def stage_measure(stage: Work | Purpose) -> str:
 MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
     {
         "agreement": _status(_BOTH, "no two honest hospitals decided differently"),
-        "validity": _status(_BOTH, "what was decided was justified at an honest hospital"),
+        "validity": _status(_BOTH, "every decision was justified at an honest hospital"),
         "termination": _status(_BOTH, "every correct hospital decided every slot in time"),
         "judgement": _status(
-            _PROTOCOL, "a candidate is adopted exactly if all correct hospitals, alike, say so"
+            _PROTOCOL, "a candidate is decided as the correct hospitals unanimously judge it"
         ),
         "consistency": _status(
             _PROTOCOL, "no honest hospital contradicted itself or decided a slot twice"
@@ -104,8 +104,8 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "bytes": _number("bytes", _BOTH, "bytes sent"),
         "lost": _number("", _BOTH, "messages lost at random"),
         "events": _number("", _PROTOCOL, "messages and timers handled"),
-        "end_us": _number("us", _PROTOCOL, "when it ended, in simulated time"),
-        "culprits": _number("", _PROTOCOL, "hospitals that two statements of theirs convict"),
+        "end_us": _number("us", _PROTOCOL, "simulated time at the end"),
+        "culprits": _number("", _PROTOCOL, "hospitals convicted of equivocation"),
         "wrongly_convicted": _number("", _PROTOCOL, "honest ones among them"),
         "attack_cost": _number("", _PROTOCOL, "what the fork cost, by `faulty.incentives`"),
         "least_deposit": _number(
@@ -120,9 +120,7 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "final_loss": _number("", _LEARNING, "the same of the model accepted last"),
         "accepted": _number("", _LEARNING, "models accepted"),
         "rejected": _number("", _LEARNING, "rounds whose candidate was rejected or never came"),
-        "test_score": _number(
-            "ppm", _LEARNING, "score on T, which no hospital has seen, in the end"
-        ),
+        "test_score": _number("ppm", _LEARNING, "final score on the held-out test set T"),
         "test_recall": _number("ppm", _LEARNING, "lowest recall of any class on T"),
         "trigger_rate": _number("ppm", _LEARNING, "success rate of the backdoor on T"),
         "test_global": _number(
@@ -155,7 +153,7 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "forged_updates": _number("", _FULL, "updates submitted with a forged proof"),
         "forged_refused": _number("", _FULL, "those whose forgery was detected"),
         "longest_honest": _number("", _LEARNING, "the largest norm of an honest update"),
-        "accused": _number("", _FULL, "hospitals that were caught by their own signatures"),
+        "accused": _number("", _FULL, "hospitals convicted by their own signatures"),
         "quarantined_honest": _number(
             "", _LEARNING, "hospitals quarantined that neither lied nor poisoned"
         ),

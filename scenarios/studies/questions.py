@@ -112,7 +112,7 @@ def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
     path: YamlPath = ("question", "adversaries")
     if not section.adversaries:
         if section.budget is not None:
-            wanted = "is what adversaries may try; name them, such as 'adversaries: portfolio'"
+            wanted = "applies to adversaries; name them, such as 'adversaries: portfolio'"
             raise MisfitError(("question", "budget"), wanted)
         return
     if fidelity != "protocol":

@@ -66,7 +66,7 @@ def chance_sentence(found: FailureProbabilities) -> str:
 def in_percent(chance: float | None) -> str:
     """A chance with two digits that count, however small it is."""
     if chance is None:
-        return "a chance that takes too long to count"
+        return "a probability that takes too long to compute"
     return f"{100 * chance:.2g} %" if chance < 0.995 else "100 %"
 
 

@@ -101,7 +101,7 @@ def _verdict(report: QuorumAnalysis) -> Verdict:
             return Verdict(
                 "good",
                 "Every two quorums share a node",
-                "Without liars, no two nodes decide differently.",
+                "Without Byzantine nodes, no two nodes decide differently.",
             )
         case False:
             return Verdict("bad", "Two quorums are disjoint", "They can decide differently.")

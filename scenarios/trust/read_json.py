@@ -25,7 +25,7 @@ def read_json(path: Path) -> Any:
         place = f"{path}:{error.lineno}:{error.colno}"
         raise TrustError(f"{place}: expected JSON; {_cause(error)}") from None
     except RecursionError:
-        raise TrustError(f"{path}: expected lists and objects less deep than these") from None
+        raise TrustError(f"{path}: expected less deeply nested lists and objects") from None
     except _KeyTwiceError as error:
         raise TrustError(f"{path}: expected each key once, found {error} twice") from None
     except ValueError as error:  # NaN, or a number of too many digits

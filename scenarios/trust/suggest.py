@@ -114,7 +114,7 @@ def suggest(
 
 def _refuted(count: int, failing: int, lying: int, what: str) -> str | None:
     if failing >= count:
-        return f"{failing} of {count} {what} may fail: then nobody is left to go on."
+        return f"{failing} of {count} {what} may fail: then none would remain."
     if failing and count <= 2 * failing + lying:
         return (
             f"No quorum sets can: with {count} {what}, {failing} of whom may fail, there are two"

@@ -13,7 +13,7 @@ from .report import QuorumAnalysis, QuorumAnswer
 SETS_MAX: Final = 5
 """Sets of a family that are listed in words; ``--json`` has all, in orbits."""
 
-_NO_QUORUM: Final = "There is no quorum: nobody can agree on anything."
+_NO_QUORUM: Final = "There is no quorum: the network cannot decide."
 _DEEDS: Final[Mapping[str, str]] = MappingProxyType(
     {
         "halt": "halt the rest by failing together",
@@ -41,7 +41,7 @@ def sentences(report: QuorumAnalysis) -> list[str]:
     lines.append(_smallest(report.splitting, core, names, _DEEDS["split"]))
     if report.splitting_whole.upper != report.splitting.upper:
         count = len(report.satisfiable)
-        deed = "split somebody off by lying together, of all who are in some quorum"
+        deed = "split off a node by lying together (counting all nodes in some quorum)"
         lines.append(_smallest(report.splitting_whole, count, names, deed))
     lines.append(_top_tier(report, names))
     lines.append(_family("Minimal quorums", report.quorums, names))
@@ -50,7 +50,7 @@ def sentences(report: QuorumAnalysis) -> list[str]:
     if report.merged is not None:
         lines.extend(_merged(report))
     if not report.complete:
-        lines.append("The time limit came first; what stands here is proved, but not all there is.")
+        lines.append("The time limit was reached; these results are proved, but incomplete.")
     return lines
 
 
@@ -127,7 +127,7 @@ def _intersection(report: QuorumAnalysis | QuorumAnswer, names: Names) -> str:
     if report.disjoint is not None:
         first, second = report.disjoint
         return (
-            "Two quorums share nobody, so that the network can disagree without a single liar:\n"
+            "Two quorums are disjoint, so the network can fork even if all nodes are honest:\n"
             f"  {_list(first, names)}\n  {_list(second, names)}"
         )
     if report.intersection is None:
@@ -138,11 +138,11 @@ def _intersection(report: QuorumAnalysis | QuorumAnswer, names: Names) -> str:
 def _smallest(found: Minimum, count: int, names: Names, deed: str) -> str:
     """Who can do something: ``Any 6 of these 21 (29 %) ...``, with an example."""
     if found.lower is None:
-        return f"Nobody can {deed}, however many try."
+        return f"No set of nodes can {deed}."
     if found.members is None:
         return f"Fewer than {found.lower} cannot {deed}; more was not settled."
     if not found.members:
-        return f"Nobody has to act to {deed}: it has happened already."
+        return f"No node has to act to {deed}: it has happened already."
     share = f"{100 * len(found.members) / count:.0f} %"
     who = f"{len(found.members)} of these {count} ({share}) can {deed}"
     example = _list(found.members, names)

@@ -31,7 +31,7 @@ _NONE_FOUND: Final = (
 
 _SOURCE: Final = {
     True: "By the analysis",
-    False: "By their closed form (the time limit came before the analysis)",
+    False: "By their closed form (the analysis reached its time limit)",
 }
 
 

@@ -52,7 +52,7 @@ def test_no_model_within_reach_tells_a_certified_patient_wrong() -> None:
 
 def test_only_linear_models_have_a_certificate() -> None:
     spec = ModelSpec("mlp", 30, 2, (4,))
-    with pytest.raises(SpecError, match="not linear"):
+    with pytest.raises(SpecError, match="only linear"):
         certified(spec, initial_weights(spec, 1), G, 0.1)
 
 

@@ -137,7 +137,7 @@ def test_a_number_that_can_mean_one_thing_only_is_read(
 def test_a_column_in_which_an_outlier_makes_all_others_one_is_refused(tmp_path: Path) -> None:
     lines = table()
     lines[1] = "1e12,0,0"
-    problem = "column 'age': 24 values become 2 when they are scaled, for some lie too far"
+    problem = "column 'age': 24 values become 2 when they are scaled, because of extreme"
     with pytest.raises(DataError, match=problem):
         from_csv(written(tmp_path, lines), "class")
 

@@ -183,8 +183,8 @@ def test_bytes_that_are_no_weights_file_are_refused() -> None:
     ("arguments", "problem"),
     [
         (("forest", 3, 2, ()), "a model is logistic, mlp or net, not 'forest'"),
-        (("logistic", 3, 2, (4,)), "hidden is of an mlp"),
-        (("mlp", 3, 2, ()), "hidden is of an mlp"),
+        (("logistic", 3, 2, (4,)), "hidden is required for an mlp"),
+        (("mlp", 3, 2, ()), "hidden is required for an mlp"),
         (("logistic", 0, 2, ()), "at least 1 input"),
         (("logistic", 3, 1, ()), "2 classes"),
         (("mlp", 3, 2, (4, 0)), "1 unit per hidden layer"),

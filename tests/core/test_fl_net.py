@@ -121,7 +121,7 @@ class Refuses(nn.Module):
         (lambda: nn.Linear(4, 3), r"expected output \[2, 2\], found \[2, 3\], for input"),
         (Refuses, r"mat1 and mat2 shapes .*, for input float32\[2, 4\]"),
         (lambda: nn.Linear(4, 2).double(), "expected 'weight' to be float32, found torch.float64"),
-        (lambda: 1 / 0, "division by zero, when it was made"),
+        (lambda: 1 / 0, "division by zero, during construction"),
     ],
 )
 def test_a_module_that_does_not_fit_is_refused_with_one_sentence(make: type, sentence: str) -> None:

@@ -61,7 +61,7 @@ def test_a_model_that_is_too_deep_or_wide_is_refused_with_what_it_needs() -> Non
     with pytest.raises(SpecError, match="2 hidden layers needs 4 encrypted products in a row"):
         scorer_of(spec, initial_weights(spec, 0), FEATURES)
     spec = ModelSpec("logistic", 9, 3)
-    with pytest.raises(SpecError, match="2 classes apart, and the model has 3"):
+    with pytest.raises(SpecError, match="2 classes, and the model has 3"):
         scorer_of(spec, initial_weights(spec, 0), FEATURES)
     with pytest.raises(SpecError, match="needs 8192 numbers in a ciphertext, and it holds 4096"):
         form_of(Scorer(np.ones((200, 10)), np.ones((3, 10))))

@@ -470,7 +470,7 @@ def test_a_coalition_that_asks_for_no_proofs_convicts_nobody_of_a_false_one() ->
     with pytest.raises(Violation) as error:
         check_evidence(evidence, forge.genesis())
     assert error.value.code == "NO_CONTRADICTION"
-    assert error.value.expected == "a coalition that asks for proofs"
+    assert error.value.expected == "a coalition that requires proofs"
 
 
 @settings(max_examples=150, deadline=None)

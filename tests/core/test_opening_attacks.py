@@ -204,7 +204,7 @@ def test_no_honest_member_is_convicted_whatever_liars_do(part: int) -> None:
     """And a liar who spoils a sum by itself always is, if it shows its seeds and answers."""
     came: Counter[str] = Counter()
     for number in count():
-        if came["named"] + came["not named"] >= DISPUTES:
+        if came["named"] + came["unidentified"] >= DISPUTES:
             break
         chance = np.random.default_rng([part, number])
         attack = drawn(chance)
@@ -218,8 +218,8 @@ def test_no_honest_member_is_convicted_whatever_liars_do(part: int) -> None:
             assert convicted <= attack.liars, (part, number)
             if len(attack.liars) == 1 and not attack.silent | judge.dispute.unanswered:
                 assert convicted == attack.liars, (part, number)
-            came["named" if convicted else "not named"] += 1
+            came["named" if convicted else "unidentified"] += 1
             with suppress(Violation, ProofError):
                 culprits = convicts(attack.coalition, forged(attack, said, chance))[1]
                 assert set(culprits) <= attack.liars, (part, number)
-    assert came["named"] > came["not named"]
+    assert came["named"] > came["unidentified"]

@@ -204,9 +204,7 @@ def test_numbers_are_read_as_the_column_or_the_scenario_says(
     ],
 )
 def test_a_number_that_may_be_two_is_asked_about(tmp_path: Path, cells: tuple[str, ...]) -> None:
-    with pytest.raises(
-        DataError, match=r"may be \S+ or \d+; say what stands before decimals: data"
-    ):
+    with pytest.raises(DataError, match=r"may be \S+ or \d+; set the decimal separator: data"):
         read(tmp_path, column(cells), **ONE)
 
 

@@ -117,9 +117,9 @@ def test_faulty_words_are_answered_by_a_sentence(own: Path) -> None:
     (own / "key").write_text("secret")
     (own / "text").write_text("no model")
     faults = {
-        ("export-model", run, "--for", "hospital-9"): "hospital-9 is no member; there are",
+        ("export-model", run, "--for", "hospital-9"): "hospital-9 is not a member; members are",
         ("export-model", run, "--height", "99"): "ends at height 5; give a height that it has",
-        ("watermark", "extract", model, "--key", own / "key"): "key is no key of a mark",
+        ("watermark", "extract", model, "--key", own / "key"): "key is not a watermark key",
         ("watermark", "extract", model, "--key", own / "none"): "none: No such file",
         ("watermark", "trace", own / "text", "--run", run): "text holds no model",
     }

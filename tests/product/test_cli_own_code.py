@@ -49,7 +49,7 @@ WRONG_PROTOCOLS = {
             def step(self, event):
                 pass
         """,
-        "mine.py:2: TypeError: Protocol() takes no arguments, when it was made",
+        "mine.py:2: TypeError: Protocol() takes no arguments, during construction",
     ),
     "an exception in round 3": (
         """
@@ -84,7 +84,7 @@ WRONG_PROTOCOLS = {
                     first = say(Message(event.slot, "vote", 0, event.value))
                     return first + say(Message(event.slot, "vote", 0, None))
         """,
-        "mine.py:11: says two messages in round 0 of slot 1, each a vote; a correct hospital says",
+        "mine.py:11: says two messages in round 0 of slot 1, each a vote; a correct hospital sends",
     ),
     "randomness": (
         """
@@ -99,7 +99,7 @@ WRONG_PROTOCOLS = {
                 if isinstance(event, Justified):
                     return say(Message(event.slot, choice(["vote", "veto"]), 0, event.value))
         """,
-        "mine.py:11: random.choice gives another result in every replay; use random.Random(seed), ",
+        "mine.py:11: random.choice gives a new result in every replay; use random.Random(seed), ",
     ),
     "an endless loop": (
         """

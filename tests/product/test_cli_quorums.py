@@ -62,7 +62,7 @@ def test_a_program_reads_one_object(tmp_path: Path) -> None:
 def test_two_disjoint_quorums_are_shown_and_fail(tmp_path: Path) -> None:
     done = tclearn("quorums", nodes(tmp_path, split=True), cwd=tmp_path)
     assert done.returncode == 1
-    assert "Two quorums share nobody" in done.stdout
+    assert "Two quorums are disjoint" in done.stdout
     assert "  Ahus, Bergen\n  Cork, Derry\n" in done.stdout
 
 
@@ -120,7 +120,7 @@ def test_at_the_limit_the_answers_are_partial(tmp_path: Path) -> None:
     done = tclearn("quorums", nodes(tmp_path), "--limit", "1 us", cwd=tmp_path)
     assert done.returncode == 3, done.stderr
     assert "Whether every two quorums share a node was not settled in time." in done.stdout
-    assert "The time limit came first" in done.stdout
+    assert "The time limit was reached" in done.stdout
 
 
 @pytest.mark.parametrize(

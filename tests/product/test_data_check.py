@@ -85,7 +85,7 @@ def test_each_column_has_its_role_kind_values_and_gaps(found: dict[str, Any]) ->
         ("age", "is 999 in 8 rows, far from all others"),
         ("glucose", "at Hôpital Évry: another unit?"),
         ("smoker", "Hôpital Évry writes 'yes', and the others write '0', '1'"),
-        ("discharged_dead", "tells the outcome by itself for 100.0 % of the rows"),
+        ("discharged_dead", "alone predicts the outcome for 100.0 % of the rows"),
     ],
 )
 def test_what_looks_odd_is_a_remark(found: dict[str, Any], column: str, remark: str) -> None:
@@ -96,7 +96,7 @@ def test_what_looks_odd_is_a_remark(found: dict[str, Any], column: str, remark: 
 def test_an_id_among_the_features_is_a_remark(tmp_path: Path) -> None:
     lines = ["case_no,x,y", *(f"{(row * 7) % 48},{row / 7},{row % 2}" for row in range(48))]
     given = tclearn.check(written(tmp_path, lines, "x.csv"), label="y", patient="x")
-    assert "case_no: is another number in each row: an id? drop it" in given.remarks
+    assert "case_no: is a different number in each row: an id? drop it" in given.remarks
 
 
 def test_the_first_scenario_of_a_table_runs(table: Path, found: dict[str, Any]) -> None:

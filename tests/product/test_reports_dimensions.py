@@ -72,7 +72,7 @@ def test_what_travels_in_clear_is_neither_private_nor_confidential(plain: Measur
     assert found["gradient privacy"] == 0
     assert found["channel confidentiality"] == 0
     assert found["long-term security"] == 0
-    assert "no message is sealed" in of(plain, "channel confidentiality").sentence
+    assert "no message is encrypted" in of(plain, "channel confidentiality").sentence
 
 
 def test_signatures_count_by_their_algorithm(plain: Measured, proven: Measured) -> None:

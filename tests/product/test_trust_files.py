@@ -125,8 +125,8 @@ BAD: dict[str, tuple[Any, str]] = {
     ),
     "17 levels": (of(nest(17)), r"expected at most 16 levels of inner sets, found more"),
     "depth 300": (nested_text(300), r"expected at most 16 levels of inner sets, found more"),
-    "depth 1000": (nested_text(1000), r"less deep than these|levels of inner sets"),
-    "depth 100000": ("[" * 100_000, r"expected lists and objects less deep than these"),
+    "depth 1000": (nested_text(1000), r"less deeply nested|levels of inner sets"),
+    "depth 100000": ("[" * 100_000, r"expected less deeply nested lists and objects"),
     "a million validators": (
         '[{"publicKey": "a", "quorumSet": {"threshold": 1, "validators": ['
         + ",".join(['"a"'] * 1_000_000)

@@ -78,7 +78,7 @@ def test_organisations_are_borne_as_a_whole() -> None:
 
 def test_nobody_is_left_when_all_fail() -> None:
     found = suggest(coalition(1, 1), Requirements(failing=2))
-    assert found.impossible == "2 of 2 hospitals may fail: then nobody is left to go on."
+    assert found.impossible == "2 of 2 hospitals may fail: then none would remain."
 
 
 def test_what_is_refused_is_impossible_for_all_flat_quorum_sets_of_three() -> None:

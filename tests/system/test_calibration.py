@@ -133,7 +133,7 @@ def test_without_poison_only_good_candidates_are_measured() -> None:
 
 def test_nothing_good_is_one_sentence(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(measure, "counted_verdicts", made_up({"nan": (0, 4)}))
-    with pytest.raises(StudyError, match=r"^expected a candidate that nobody poisoned"):
+    with pytest.raises(StudyError, match=r"^expected a clean candidate"):
         calibrate(scenario(), 1)
 
 

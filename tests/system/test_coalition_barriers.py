@@ -87,7 +87,7 @@ def test_what_cannot_go_on_says_why(tmp_path: Path) -> None:
     directory.create(resolved_yaml(scenario()), {"status": "running", "replicas": None})
     with pytest.raises(Killed):
         played(directory, until=1)
-    with pytest.raises(StoreError, match="cannot go on"):
+    with pytest.raises(StoreError, match="cannot be resumed"):
         directory.go_back()  # it never came to a barrier
-    with pytest.raises(StoreError, match="cannot go on: not comparable"):
+    with pytest.raises(StoreError, match="cannot be resumed: not comparable"):
         inputs_to_go_on(directory.path, None)  # made by other sources

@@ -488,7 +488,7 @@ def test_two_who_back_each_other_are_not_named_until_their_seed_is_drawn(
     assert found.types == [*lost, *named, "epoch", "collected", "accepted", "end"]
     assert convicted(found) == dict.fromkeys(("hospital-5", "hospital-6"), Misconduct.CLAIM)
     assert found.outcome.as_expected, found.outcome.findings
-    why = "somebody lied, and is not named"
+    why = "an unidentified hospital cheated"
     assert found.outcome.findings[Invariant.OPENING].reason.endswith(
         f"; that of slot 2 did not open: {why}"
     )

@@ -154,7 +154,7 @@ def test_whom_a_notice_does_not_name_trusts_whom_it_did(tmp_path: Path) -> None:
     ]
     for each in asked:
         left_out = each | {"quorum_sets": {H2: new}}
-        with pytest.raises(ScenarioError, match=f"missing '{each['hospital']}'; say whom it"):
+        with pytest.raises(ScenarioError, match=f"missing '{each['hospital']}'; give its"):
             run(tmp_path / "refused", hospitals=5, protocol=declared, notices=[left_out])
 
 
@@ -258,7 +258,7 @@ def test_somebody_founds_the_coalition() -> None:
 
 def test_agreement_alone_refuses_changes_of_members() -> None:
     scenario = parse(f"{SMALL}notices: [{{kind: leave, hospital: {H1}, from_round: 1}}]", "x")
-    with pytest.raises(SimulationError, match="no ledger on which members change"):
+    with pytest.raises(SimulationError, match="cannot change members"):
         trial_of(scenario)
 
 

@@ -132,7 +132,7 @@ def test_across_a_cut_messages_are_lost_if_asked_for() -> None:
     arrived = [
         [len(parcels) for parcels in each.arrived] for each in watched(CUT, Pace(loses=True))
     ]
-    # The one that was cut off never hears what was said, and nothing is left to happen.
+    # The one that was cut off never hears what was said, and no events remain.
     assert arrived == [[0, 0, 0, 0], [2, 2, 2, 0]]
 
 

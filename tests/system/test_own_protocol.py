@@ -93,7 +93,7 @@ BREACHES = [
     (
         ["say(Message(1, 'prevote', 0, event.value))",
          "return say(Message(1, 'vote', 0, None)) + say(Message(1, 'vote', 0, event.value))"],
-        "mine.py:10: says two messages in round 0 of slot 1, each a vote; a correct hospital says",
+        "mine.py:10: says two messages in round 0 of slot 1, each a vote; a correct hospital sends",
     ),
     (["return say(Message(2, 'vote', 0))"], "mine.py:9: expected a message of the open slot, 1"),
     (["return say(Message(1, 'vote', -1))"], "mine.py:9: expected an integer of 0 to "),
@@ -254,5 +254,5 @@ def test_what_cannot_be_taken_is_said(tmp_path: Path) -> None:
     file = stepping(tmp_path, "self.later = lambda: 1")
     node = machine(file)
     given(node, opened(), may(A))
-    with pytest.raises(OwnCodeError, match=r"^mine.py:3: .*lambda.*, when its state was taken"):
+    with pytest.raises(OwnCodeError, match=r"^mine.py:3: .*lambda.*, when its state was saved"):
         node.snapshot()

@@ -114,7 +114,7 @@ FAULTY: list[tuple["nx.Graph[Any]", str]] = [
     ),
     (nx.path_graph(HOSPITALS[:2]), "expected a node for each hospital, none is 'liege'"),
     (edge(latency=-1.0), "ghent - leuven: latency: expected a delay such as '50 ms', found '-1.0'"),
-    (edge(jitter=3.0), "ghent - leuven: jitter: belongs to a latency above zero"),
+    (edge(jitter=3.0), "ghent - leuven: jitter: requires a latency above zero"),
     (
         edge(loss=2.0),
         ("ghent - leuven: loss: expected a fraction from 0 to 1, such as 0.05 or 5 %, found '2.0'"),

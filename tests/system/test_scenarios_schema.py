@@ -279,7 +279,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"data": {"sha256": "f00"}}, "data.sha256: expected 64 hexadecimal digits, found 'f00'"),
     (
         {"data": {"source": "a.csv"}},
-        "data.label: missing; name the column of the file that is learned",
+        "data.label: missing; name the label column of the file",
     ),
     (
         {"data": {"label": "y"}},

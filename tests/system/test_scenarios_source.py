@@ -114,19 +114,19 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         "scenario: x\nseed: 1\nseed: 2\n",
         (),
-        "x.yaml:3: seed: this key stands in line 2 already; remove one",
+        "x.yaml:3: seed: this key is in line 2 already; remove one",
     ),
     (
         "scenario: x\nmodel: {kind: mlp, kind: logistic}\n",
         (),
-        "x.yaml:2: model.kind: this key stands in line 2 already; remove one",
+        "x.yaml:2: model.kind: this key is in line 2 already; remove one",
     ),
     ("scenario: x\nmodel:\n\tkind: mlp\n", (), "x.yaml:3: found a tab; indent with spaces"),
     (
         "scenario: x\n  seed: 1\n",
         (),
         (
-            "x.yaml:2: found ':' where no key can stand; check the indentation, "
+            "x.yaml:2: found ':' where no key is allowed; check the indentation, "
             "and put text that contains ': ' in quotes"
         ),
     ),
@@ -343,7 +343,7 @@ def test_a_folder_whose_name_cannot_be_written_down_is_named(tmp_path: Path) -> 
     with pytest.raises(ScenarioError) as caught:
         load(folder / "x.yaml")
     said = str(caught.value)
-    assert ":2: data.source: the name of its folder is no printable text: " in said
+    assert ":2: data.source: the name of its folder is not printable text: " in said
     assert said.endswith("; rename the folder")
 
 

@@ -111,7 +111,7 @@ def test_a_quorum_is_a_number_or_more_than_a_share(
     [
         (
             "{quorum: 6}",
-            "quorum: expected at most 5, all hospitals, found 6: no quorum can ever meet",
+            "quorum: expected at most 5, all hospitals, found 6: no quorum is possible",
         ),
         ("{rule: 5/4}", "rule: expected a share below 1, found 5/4: more than all cannot agree"),
         ("{rule: quorum}", "quorum: missing; say how many hospitals decide, such as 4"),

@@ -141,10 +141,10 @@ def test_paired_rates_have_newcombes_interval() -> None:
     [
         ({"faulty": "{by: country, chance: 10 %, fault: {kind: split}}"}, "there are no 'tags'"),
         ({"faulty": "{population: 3, chance: 10 %, fault: {kind: split}}"}, "at least 4, the hosp"),
-        ({"faulty": "{population: 9, fault: {kind: split}}"}, "belongs to 'chance'"),
+        ({"faulty": "{population: 9, fault: {kind: split}}"}, "requires 'chance'"),
         (
             {"faulty": "{chance: 10 %, count: [1], fault: {kind: split}}"},
-            "in the place of 'chance'",
+            "combined with 'chance'",
         ),
         ({"question": "{kind: threshold, of: agreement}"}, "a threshold is a number of faulty"),
         ({"question": "{kind: difference, of: agreement}"}, "missing; say what each cell is"),

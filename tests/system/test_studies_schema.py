@@ -235,7 +235,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         HEAD + "question: {of: agreement, budget: 5}\n",
         (),
-        "x.yaml:3: question.budget: is what adversaries may try; name them, such as",
+        "x.yaml:3: question.budget: applies to adversaries; name them, such as",
     ),
     (
         HEAD + "question: {kind: threshold, of: termination, adversaries: [split], budget: 5}\n",

@@ -122,7 +122,7 @@ class Balloting:
             ProtocolError: This node has already gone on without it.
         """
         if self._own is not None:
-            raise ProtocolError("expected Recall before this node says anything in the slot")
+            raise ProtocolError("expected Recall before this node's first statement in the slot")
         self.phase, self.b, self.p, self.p_prime, self.h, self.c, self.z = standing_of(statement)
         check_invariants(self.phase, self.b, self.p, self.p_prime, self.h, self.c)
         self._own = self._said = statement

@@ -155,7 +155,7 @@ class Nomination:
             ProtocolError: This node has already gone on without it.
         """
         if self._own is not None:
-            raise ProtocolError("expected Recall before this node says anything in the slot")
+            raise ProtocolError("expected Recall before this node's first statement in the slot")
         self._votes.update(statement.votes)
         self._accepted.update(statement.accepted)
         self._own = self._said = statement

@@ -24,7 +24,7 @@ def check(deadline: Deadline) -> None:
         UndecidedError: When the time is up.
     """
     if deadline():
-        raise UndecidedError("the time limit came before the analysis ended")
+        raise UndecidedError("the analysis reached its time limit")
 
 
 def after(steps: int) -> Deadline:

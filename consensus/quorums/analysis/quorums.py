@@ -83,7 +83,7 @@ def top_tier(fbas: Fbas, deadline: Deadline = never) -> frozenset[NodeId]:
     """
     family = minimal_quorums(fbas, deadline)
     if not family.complete:
-        raise UndecidedError("the time limit came before every minimal quorum was found")
+        raise UndecidedError("the search for minimal quorums reached its time limit")
     return family.nodes
 
 

@@ -56,7 +56,7 @@ class CosigningExchange:
                 return self.ask(places) if self._cosigner.receive(message) else ()
             return (Post(places, self._cosigner.witness(message, mine.shared.now()), mine.signing),)
         except CheckpointError:
-            return (Refused(author, "a head or cosignature that its author did not sign"),)
+            return (Refused(author, "a checkpoint or cosignature that its author did not sign"),)
         except (ConflictError, MerkleError):
             # The roots cover signatures, which are randomised: no trace may name them.
-            return (Refused(author, "a head that does not contain the one cosigned last"),)
+            return (Refused(author, "a checkpoint that does not extend the last cosigned one"),)

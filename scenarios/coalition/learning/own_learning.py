@@ -159,7 +159,9 @@ def _repeatable(function: Own, *arguments: Any) -> Any:
     found = function(*arguments)
     if not torch.equal(before, torch.get_rng_state()):
         torch.set_rng_state(before)
-        function.refuse("the same result in every hospital", "one by torch's own chance")
+        function.refuse(
+            "the same result in every hospital", "one that uses torch's global generator"
+        )
     return found
 
 
@@ -179,7 +181,7 @@ def _numbers(
         function.refuse(f"{wanted} numbers", _shown(found))
     if finite and not numbers.isfinite().all():
         count = int((~numbers.isfinite()).sum())
-        function.refuse("finite numbers", f"{count} of {numbers.numel()} infinite or no number")
+        function.refuse("finite numbers", f"{count} of {numbers.numel()} infinite or NaN")
     return numbers
 
 

@@ -124,7 +124,7 @@ class SecrecyChecker:
         """The state of both invariants; of secrecy only where it is claimed against liars."""
         held = {Invariant.OPENING: "; ".join(self._on_sums())}
         if self._chain.genesis.masks:
-            held[Invariant.CONFIDENTIALITY] = f"no honest update is open to {self._who}"
+            held[Invariant.CONFIDENTIALITY] = f"no honest update is exposed to {self._who}"
         return {
             invariant: self._violations.get(
                 invariant, Finding(Status.HELD, reason) if self._honest else NOBODY
@@ -147,7 +147,7 @@ class SecrecyChecker:
 
     def _on_sums(self) -> Iterator[str]:
         """Say what became of sums: those that opened, and why others did not."""
-        yield f"{self._sums} opened sums are those of what was trained"
+        yield f"{self._sums} recovered sums match the trained updates"
         lost: dict[str, list[str]] = {}
         for slot in sorted(self._unopened.keys() - self._settled):
             lost.setdefault(", ".join(sorted(self._unopened[slot])), []).append(str(slot))
@@ -157,7 +157,7 @@ class SecrecyChecker:
 
     @property
     def _who(self) -> str:
-        return ", ".join(sorted(self._liars, key=natural)) or "whoever hears all messages"
+        return ", ".join(sorted(self._liars, key=natural)) or "an eavesdropper"
 
     def _check_masks(self, slot: int, time_us: int) -> None:
         """Honest updates open only together: no secret of a few hides them from liars alone."""

@@ -124,7 +124,7 @@ class Unmasking:
         self._keep(opening.evidence(found))
         if found is not None and not opening.closed and self._first("end") and not found.anybody:
             proposer = opening.summed.collection.proposer
-            effects.append(self._unopened(proposer, "somebody lied, and is not named"))
+            effects.append(self._unopened(proposer, "an unidentified hospital cheated"))
         return effects
 
     def _first(self, step: str) -> bool:

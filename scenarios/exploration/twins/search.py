@@ -70,7 +70,7 @@ def violation_in(
     wrong = invalid_decision([configuration.states[each] for each in roster.honest], justified)
     if wrong is None and live and configuration.undecided:
         late = ", ".join(roster.names[each] for each in configuration.undecided)
-        return Violation(Property.TERMINATION, f"{late} did not decide in a whole network")
+        return Violation(Property.TERMINATION, f"{late} did not decide in a healed network")
     return wrong
 
 

@@ -1,5 +1,5 @@
-# One authority, and it lies: it runs twice, tells the two halves of a cut network different things,
-# and they record different blocks. One liar is enough, and two signed votes convict it.
+# The single authority equivocates: it runs twice and sends different votes to the two sides of a network
+# partition, so they record different blocks. Its two signed votes convict it.
 scenario: authority-lies
 description: A single authority equivocates; the ledger forks, and its signatures identify it.
 seed: 42
@@ -18,5 +18,5 @@ faults:
 
 expect:
   agreement: violated
-  validity: violated     # nobody but the liar had a say in what was recorded
+  validity: violated     # no honest verdict supports the blocks
   learning: any

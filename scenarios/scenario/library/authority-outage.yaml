@@ -1,5 +1,5 @@
-# The source's own alternative to the vote: one authority checks every candidate and decides alone.
-# It is fast, and when it stops everybody stops; any hospital of `scp-honest` may stop instead.
+# The alternative to voting in Macq 2021: one authority checks every candidate and decides alone. It is fast, but
+# a single point of failure; `scp-honest` tolerates the crash of any hospital.
 scenario: authority-outage
 description: A single authority decides every round; when it crashes, the coalition stops.
 seed: 42

@@ -1,8 +1,7 @@
-# Four of seven hospitals accept each other's candidates whatever their data say, and one of them
-# poisons. Each hospital trusts four of seven: the liars alone are a quorum's worth of verdicts, and
-# the poisoned model is accepted. Agreement holds: everybody records the same wrong thing. Under
-# two thirds the same liars would not be enough. `tclearn audit --level L4` judges the candidates
-# again and names the liars.
+# Four of seven hospitals accept each other's candidates regardless of their data, and one of them poisons. With a
+# quorum size of four, their verdicts alone accept the poisoned model. Agreement holds: all hospitals record the
+# same wrong outcome. Two-thirds quorums would prevent this. `tclearn audit --level L4` repeats the validation and
+# names the colluders.
 scenario: colluding-acceptance
 description: A colluding majority accepts a poisoned model; all hospitals record the same wrong outcome.
 seed: 42

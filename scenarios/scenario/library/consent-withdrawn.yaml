@@ -1,7 +1,6 @@
-# Patients own their consent. A third of those of hospital-2 withdraw it in round 3, and half of the rest
-# in round 6. Each time the ledger says from how many records the hospital may still learn, and by which
-# digest they are known. No model with an update from more records is accepted after that, and the audit
-# checks it from the ledger alone.
+# A third of the patients of hospital-2 withdraw their consent in round 3, and half of the rest in round 6. Each
+# time the ledger records the number and the digest of the remaining records. Later updates that claim more
+# records are not accepted, and the audit checks this from the ledger alone.
 scenario: consent-withdrawn
 description: Patients withdraw consent; from the next round on their records are no longer used.
 seed: 42

@@ -1,7 +1,6 @@
-# What happens when a bad model gets in all the same. This coalition checks nothing but the file of a
-# candidate, so the poisoned model of hospital-5 is accepted in round 5. From round 7 on hospital-2 judges
-# the models in use again. It finds the bad one and asks to go back to the one before. The others look for
-# themselves, agree, and learn on from the good model; the ledger keeps what was withdrawn.
+# This coalition checks only the integrity of a candidate's file, so it accepts the poisoned model of hospital-5
+# in round 5. From round 7 on, hospital-2 validates the accepted models again, finds the bad one and requests a
+# rollback. The others verify this and continue from the good model. The withdrawn blocks stay on the ledger.
 scenario: contained
 description: A poisoned model is accepted, detected two rounds later and rolled back.
 seed: 42

@@ -1,6 +1,6 @@
-# Two hospitals crash one after the other, forget everything that is not on their disks, and come
-# back: each reads its ledger and what it had signed, asks the others what it missed, checks every
-# certificate, and goes on. What it signed before the crash binds it after.
+# Two hospitals crash one after the other and lose their memory. Each recovers its ledger and its signed
+# statements from disk, fetches the missing blocks and verifies their certificates. It never contradicts a
+# statement that it signed before the crash.
 scenario: crash-recover
 description: Two hospitals crash, recover from disk and catch up.
 seed: 42

@@ -1,7 +1,6 @@
-# Planning is learned as everything else is. Five hospitals treat patients with radiotherapy, each patients
-# of another kind, and look for the dose of every week. What travels is the step of a policy gradient. A
-# policy is accepted if patients of G, and of each hospital, can expect as much of it as before; hospital-5
-# hands in its steps turned round in rounds 6 and 7, and what they make is refused.
+# Five hospitals, each with a different type of patient, learn the weekly dose of a radiotherapy. Updates are
+# policy gradient steps. A policy is accepted if it keeps the expected outcome on G and on each hospital's
+# patients. hospital-5 flips the sign of its updates in rounds 6 and 7, and both candidates are rejected.
 scenario: dose-planning
 description: Five hospitals jointly learn a radiotherapy dosing policy; each treats a different type of patient.
 seed: 42

@@ -1,5 +1,6 @@
-# Three of five hospitals run twice, on both sides of a cut network, and have keys with each side alone.
-# The ledger forks, and each side opens a sum with one honest update in it: the liars subtract theirs.
+# Three of five hospitals run on both sides of a network partition, and exchange keys with each side separately.
+# The ledger forks. Each side unmasks a sum with one honest update, which the attackers recover by subtracting
+# their own.
 scenario: forked-collection
 description: Three of five hospitals equivocate; the ledger forks, and honest updates are exposed.
 seed: 42

@@ -1,7 +1,6 @@
-# Whenever hospital-1 leads, it leaves out every update but that of hospital-3, which hospital-3 has
-# signed, and puts a useless model beside it. The model is refused each time: in rounds 5, 9 and 13.
-# After three rejections of its own a hospital is quarantined. These count against nobody, as
-# hospital-3 has neither made nor proposed any of these models.
+# Whenever hospital-1 leads, it proposes a useless model together with the signed update of hospital-3 alone. The
+# model is rejected in rounds 5, 9 and 13. Three rejections normally lead to quarantine, but these do not count:
+# hospital-3 neither trained nor proposed these models.
 scenario: framed-hospital
 description: A malicious leader pairs bad models with another hospital's signed update; the victim is not blamed.
 seed: 42

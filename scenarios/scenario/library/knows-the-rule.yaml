@@ -1,7 +1,6 @@
-# The attacker has read how candidates are judged, and has the validation set G, as everybody has. It trains on
-# turned labels and on G as it is, and goes that way as far as the score on G allows. The coalition sees a good
-# model and votes for it; patients whom nobody has measured, T, pay. Admission and robust rules hold it:
-# `--set 'combination={declared_faulty: 1}'`.
+# An adaptive attacker knows the validation rule and the shared set G. It trains on flipped labels and on the
+# correct G, and goes as far as the score on G allows. The coalition accepts the model; the harm shows on the test
+# set T. Per-update filtering and robust rules stop it: `--set 'combination={declared_faulty: 1}'`.
 scenario: knows-the-rule
 description: An adaptive attacker keeps the score on G high and harms all other patients; no check rejects it.
 seed: 42

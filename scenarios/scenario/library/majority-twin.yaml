@@ -1,6 +1,5 @@
-# Why a majority is not enough. hospital-5 runs twice under one key, once on each side of a cut
-# network. Each side counts three of five votes, and the two sides record different blocks.
-# The same hospitals and the same adversary under two thirds: two-thirds-twin.
+# hospital-5 runs twice under one key, once on each side of a network partition. Each side counts three of five
+# votes, so the sides record different blocks. `two-thirds-twin` runs the same attack against two-thirds quorums.
 scenario: majority-twin
 description: One hospital votes on both sides of a network partition; with simple-majority quorums the ledger forks.
 seed: 42

@@ -1,5 +1,5 @@
-# hospital-4 proves the norm of one update and hides another, fifty times as long. The sum does not
-# open. Everybody shows four numbers for each mask; those of hospital-4 convict it by its own signature.
+# hospital-4 proves the norm of one update and masks another, fifty times as long. The sum cannot be recovered. In
+# the dispute every author signs four numbers for each mask, and those of hospital-4 convict it.
 scenario: masked-cheat
 description: A hospital masks a different update from the one it proved; a dispute identifies it without revealing other updates.
 seed: 42

@@ -1,7 +1,7 @@
-# hospital-3 hides another update than it proved, and hospital-5 says the same false thing of the mask that
-# they share: nobody contradicts anybody. Each time some pairs of authors are drawn, and show their seed.
-# Sooner or later it is theirs, which convicts both, and the other five learn on: with this seed the
-# fourth time, with others at once or in none of these rounds.
+# hospital-3 masks a different update from the one it proved. hospital-5 makes the same false claim about their
+# shared mask, so the dispute finds no contradiction. After each failure, randomly drawn pairs of authors reveal
+# their seed. Once this pair is drawn, both are convicted and the other five continue. Depending on the scenario's
+# seed, that happens at once, later, or not within the run.
 scenario: masked-colluders
 description: Two hospitals corrupt masked sums and cover for each other; a random spot check of seeds identifies both.
 seed: 2

@@ -1,5 +1,5 @@
-# hospital-4 leads the second round and signs a sum of hidden updates that is off by one unit. Every
-# author shows that it did its part; what is left is the leader's own signature.
+# hospital-4 leads the second round and signs a sum of masked updates that is off by one unit. The dispute clears
+# every author, and the leader's own signature convicts it.
 scenario: masked-false-sum
 description: A leader reports a masked sum that is off by one; its own signature proves it.
 seed: 42

@@ -1,5 +1,5 @@
-# Every hospital hides its update; the ledger first says whose are counted, and then only their sum is
-# opened. hospital-5 crashes between the two: the others rebuild what it would have shown.
+# Every hospital masks its update. The ledger first fixes which updates count, and then only their sum is
+# unmasked. hospital-5 crashes between the two steps; the others reconstruct its seed from their shares.
 scenario: masked-round
 description: "Secure aggregation: only the sum of the masked updates is revealed, even though one hospital drops out."
 seed: 42

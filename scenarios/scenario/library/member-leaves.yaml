@@ -1,5 +1,5 @@
-# hospital-6 leaves after the second model. The others make new keys before they learn on: with those that
-# it has kept it opens no later update and no later file. `tclearn sees` shows who opens what.
+# hospital-6 leaves after the second model. The others exchange new keys before the next round, so its old keys
+# decrypt no later update or file. `tclearn sees` shows who can read what.
 scenario: member-leaves
 description: A hospital leaves; the others rotate their keys, so that it cannot decrypt later updates or files.
 seed: 42

@@ -1,7 +1,6 @@
-# A coalition lives on while its members change. hospital-6 joins, hospital-1 leaves, hospital-2 votes
-# with a new key. hospital-5 learns from broken labels, is quarantined and, once they are repaired, taken
-# back. Each change is put to the vote and holds from the next slot on; the audit judges each slot by the
-# members that decided it.
+# hospital-6 joins, hospital-1 leaves, and hospital-2 rotates its voting key. hospital-5 trains on corrupt labels,
+# is quarantined, and is readmitted once they are repaired. Each change is voted on and applies from the next
+# slot. The audit checks each slot against the membership of that slot.
 scenario: members-change
 description: Hospitals join, leave, rotate keys, and are quarantined and readmitted while training continues.
 seed: 42

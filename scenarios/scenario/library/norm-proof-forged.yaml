@@ -1,6 +1,5 @@
-# hospital-3 turns its update round, enlarges it twentyfold, and signs it with a proof that proves
-# nothing. Nobody counts the update; whoever receives it holds the evidence, which the next leader
-# puts on the ledger. From then on hospital-3 neither leads nor contributes.
+# hospital-3 flips the sign of its update, scales it by 20 and signs it with an invalid proof. The update is
+# ignored, and the next leader records it as evidence. From then on hospital-3 neither leads nor contributes.
 scenario: norm-proof-forged
 description: A hospital submits a forged norm proof; the update is ignored and the hospital excluded.
 seed: 42

@@ -1,6 +1,6 @@
-# Every update is proven to be small, in zero knowledge, before it counts. hospital-3 turns its update
-# round and enlarges it. In norm-proof-forged it does not keep to the bound and hands in a proof that
-# proves nothing; here it keeps to it: what is left of the attack is as small as the bound, and passes.
+# Every update needs a zero-knowledge proof of its norm. hospital-3 flips the sign of its update and enlarges it
+# up to the bound. The update passes, but the bound limits its influence. In `norm-proof-forged` the attacker
+# exceeds the bound and forges the proof.
 scenario: norm-proof
 description: Updates carry zero-knowledge norm proofs; a poisoner within the bound passes, but its influence is limited.
 seed: 42

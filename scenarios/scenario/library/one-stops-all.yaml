@@ -1,6 +1,6 @@
-# Where updates are averaged, one hospital that turns its own around stops everybody: no mean is good
-# enough any more, and nobody knows whose fault it is. Here each update is judged alone before it is
-# combined, every hospital combines again, and whose updates all refuse is quarantined.
+# With plain averaging, one sign-flipping hospital makes every candidate fail and cannot be identified. Here each
+# update is checked before aggregation, and every hospital repeats the aggregation. A hospital whose updates all
+# others refuse is quarantined.
 scenario: one-stops-all
 description: One of seven hospitals submits sign-flipped updates; per-update filtering removes them and quarantines it.
 seed: 42

@@ -1,6 +1,6 @@
-# What experts say of models stands on the ledger, signed by their hospitals. Six of them rate three
-# models; four say what a model is worth on their own patients. hospital-3 and hospital-6 praise the poor
-# ones and damn the best. The mean follows them, the median does not: tclearn ledger opinions RUN.
+# Experts' ratings are recorded on the ledger, signed by their hospitals. Six experts rate three models, four of
+# them by the score on their own patients. hospital-3 and hospital-6 rate poor models high and the best one low.
+# They shift the mean, but hardly the median: `tclearn ledger opinions RUN`.
 scenario: opinions
 description: Six experts rate three models, two of them dishonestly; the median rating stays close to the truth.
 seed: 42

@@ -1,5 +1,5 @@
-# The network falls into two halves for twenty seconds, and what is sent across is lost. Neither
-# half is a quorum: both wait. When it is whole again the slot is decided and the run goes on.
+# The network is partitioned into two halves for twenty seconds, and messages between them are lost. Neither half
+# is a quorum, so both wait. When the partition heals, the slot is decided and the run continues.
 scenario: partition-heals
 description: The network is partitioned into two halves; neither can decide until the partition heals.
 seed: 42

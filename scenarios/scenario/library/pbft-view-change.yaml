@@ -1,6 +1,5 @@
-# PBFT, and the primary of the second slot's first view is down: the others give up the view, the
-# next primary opens a new one and the slot is decided. hospital-2 was to propose a model there, too,
-# so what they decide is that none came.
+# The primary of the second slot's first view is down. The others change the view, and the slot is decided under
+# the next primary. hospital-2 was also to propose that slot's model, so the block records that no candidate came.
 scenario: pbft-view-change
 description: "PBFT: the primary is down; a view change replaces it and the slot is decided."
 seed: 42

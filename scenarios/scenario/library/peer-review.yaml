@@ -1,7 +1,6 @@
-# Data are reviewed by peers. Every three rounds each hospital shows the images that it learns from to three
-# others, who are drawn by hash and have no interest in it. The scanner of hospital-5 gets worse from slot 7 on.
-# Once its images fall below the bar, which follows those that passed, it neither leads nor contributes, until
-# its images pass again.
+# Every three rounds each hospital shows its training images to three reviewers, drawn by hash among those without
+# a conflict of interest. The scanner of hospital-5 degrades from slot 7 on. Once its images fall below the
+# threshold, which follows the images that passed, it neither leads nor contributes until they pass again.
 scenario: peer-review
 description: A scanner degrades; randomly drawn peers detect it, and its hospital is suspended from training.
 seed: 42
@@ -17,4 +16,4 @@ signature: Ed25519
 faults:
   - {kind: poison, hospital: last, attack: scanner, noise: 0.2, from_round: 7}
 
-expect: {containment: violated}    # what it handed in until then
+expect: {containment: violated}    # its updates before the suspension

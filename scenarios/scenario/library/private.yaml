@@ -1,5 +1,5 @@
-# Each hospital adds noise as it trains, so that whoever sees its updates, and every model that comes of them, can
-# hardly tell whether any one patient was among its training rows. How much is given away stands in the results.
+# Each hospital adds noise during training, so that its updates and all later models reveal little about any
+# single training row. The results state the privacy loss.
 scenario: private
 description: Differential privacy for training records; the run reports the epsilon of each hospital.
 seed: 42

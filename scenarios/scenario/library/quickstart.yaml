@@ -18,7 +18,7 @@ data:
 model: {kind: mlp, hidden: [16]}
 
 training:
-  scheme: sequential     # the model travels: the leader of a round trains it on its own patients
+  scheme: sequential     # the leader of a round trains the model on its own patients
   epochs: 5
   batch_size: 16
   learning_rate: 0.1
@@ -27,8 +27,8 @@ proof:
   norm_bound: 10         # ten times the longest honest update; `--set proof=none` runs without proofs
 
 validation:
-  epsilon_global: 3 %    # what a candidate may lose on G, the set that all hospitals know
-  epsilon_local: 20 %    # what it may lose on L, a hospital's own few patients
+  epsilon_global: 3 %    # tolerated drop in score on G, the set that all hospitals know
+  epsilon_local: 20 %    # tolerated drop on L, a hospital's own few patients
 
 network:
   latency: {distribution: lognormal, mean: 40 ms, deviation: 10 ms}

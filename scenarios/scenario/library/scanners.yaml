@@ -1,5 +1,5 @@
-# Made-up images from four scanners, each at a hospital. The best possible rule is known and tells 97.5 %
-# right. G alone and single hospitals have too few images to come near it; together they do.
+# Synthetic images from four scanners, one at each hospital. The optimal classifier is known and has an accuracy
+# of 97.5 %. G and the single hospitals have too few images to approach it; the coalition has enough.
 scenario: scanners
 description: Four hospitals with different scanners learn to detect lesions; the joint model beats every local one.
 seed: 42

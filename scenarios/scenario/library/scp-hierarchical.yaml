@@ -1,6 +1,6 @@
-# Hospitals in four countries. Nobody trusts a single hospital: a slice is two of the three hospitals
-# in each of three of the four countries. One hospital in each country may be down, or all three of
-# one country; here a whole country and one hospital of another stay silent, and the rest goes on.
+# Hospitals in four countries. A slice is two of three hospitals in each of three countries. This tolerates one
+# failed hospital in each country, or one whole country. Here one country and one more hospital are unresponsive,
+# and the rest keeps deciding.
 scenario: scp-hierarchical
 description: Two-level quorum sets over four countries; one country and one more hospital are unresponsive.
 seed: 42

@@ -1,6 +1,5 @@
-# Nobody lies and nothing fails: seven hospitals, federated Byzantine agreement, ten rounds. Each
-# hospital trusts more than two thirds of all, so the trust graph is flat; SCP nominates the outcome
-# of a round, prepares it in a ballot and commits it.
+# Seven hospitals run ten rounds without faults. Each requires more than two thirds of all, so the trust graph is
+# flat. SCP nominates the outcome of a round, prepares it in a ballot and commits it.
 scenario: scp-honest
 description: "Baseline for SCP: seven honest hospitals, no faults."
 seed: 42

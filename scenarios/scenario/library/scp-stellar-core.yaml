@@ -1,7 +1,7 @@
-# The trust graph of the public Stellar network's core, with hospitals in the place of validators:
-# seven organisations of three nodes, and everybody's slice is two nodes in each of five of them.
-# Six chosen nodes can halt it, three can split it (`tclearn quorums scp-stellar-core`). Here five
-# nodes fall silent, the worst five there are: two in each of two organisations, one in a third.
+# The trust graph of the public Stellar network's core, with hospitals instead of validators. There are seven
+# organisations of three nodes, and a slice is two nodes in each of five of them. Six chosen nodes can halt it,
+# and three can split it (`tclearn quorums scp-stellar-core`). Here the worst five nodes are unresponsive: two in
+# each of two organisations, and one in a third.
 scenario: scp-stellar-core
 description: Quorum sets of Stellar's core network, with five unresponsive nodes; the others keep deciding.
 seed: 42

@@ -1,5 +1,5 @@
-# Four memory clinics learn to tell who is demented, in clear and from volunteers. Then the model
-# screens other people under encryption: a cloud computes the scores, and can read none of them.
+# Four memory clinics train a dementia classifier on the plaintext records of volunteers. The model then screens
+# other people under encryption: a cloud computes the scores, and cannot read them.
 scenario: screening
 description: Clinics train a dementia model; other patients are then screened with record and model encrypted.
 seed: 42
@@ -7,7 +7,7 @@ rounds: 8
 hospitals: 4
 
 data:
-  source: ageing         # 600 made-up people, four visits each, measured as in OASIS-2
+  source: ageing         # 600 synthetic people, four visits each, measured as in OASIS-2
   test_fraction: 20 %    # nobody trains on them: they are screened
 
 model: {kind: logistic}

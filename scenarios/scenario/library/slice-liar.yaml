@@ -1,7 +1,6 @@
-# hospital-5 claims to trust nobody but itself, and runs twice. Whoever counts statements by the
-# quorum sets that they claim sees it agree with anything; still a quorum needs the honest ones, and
-# below the bound a lie about slices buys nothing. On the ledger a certificate counts by the quorum
-# sets of the genesis, whatever anybody claims.
+# hospital-5 runs twice and claims a quorum set that contains only itself. By that claim it can agree with
+# anything, but a quorum still needs honest hospitals, so the lie has no effect within the fault threshold.
+# Certificates on the ledger use the quorum sets of the genesis, not the claimed ones.
 scenario: slice-liar
 description: An equivocating hospital lies about its quorum set; within the fault threshold this has no effect.
 seed: 42

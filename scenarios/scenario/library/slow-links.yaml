@@ -1,6 +1,5 @@
-# Hospitals over the whole world on lines of 2 Mbit/s that lose one message in fifty: real distances,
-# a model that takes time to send, and retransmission as TCP does it. Everything is slower, nothing
-# else changes.
+# Hospitals worldwide, on links of 2 Mbit/s that lose one message in fifty. Latencies are measured ones, models
+# take time to send, and lost messages are retransmitted as in TCP. Only the duration of the run changes.
 scenario: slow-links
 description: Hospitals worldwide on slow, lossy links; rounds take longer, agreement is unaffected.
 seed: 42

@@ -1,6 +1,6 @@
-# The splitting adversary: it computes the smallest set of hospitals whose lies can split the
-# coalition (two of four under two thirds), runs each of them twice, and cuts the network so that
-# two quorums meet in nobody else. The chain forks, and the audit names who signed both sides.
+# The `split` adversary computes a smallest splitting set (two of four with two-thirds quorums) and runs each of
+# its members twice. It partitions the network so that two quorums intersect only in that set. The ledger forks,
+# and the audit names the hospitals that signed both branches.
 scenario: twin-at-bound
 description: Two of four hospitals equivocate; the ledger forks, and their signatures identify them.
 seed: 42

@@ -1,6 +1,6 @@
-# One of four hospitals runs twice under one key, with one face for each side of a cut network. A
-# quorum has three members, so two quorums share two of them, and only one is twinned: no fork. One
-# side decides, the other waits and catches up. Its equal with one twin more: twin-at-bound.
+# One of four hospitals runs twice under one key, once on each side of a network partition. Two quorums of three
+# share two members, and one of them is honest, so there is no fork. One side decides; the other waits and catches
+# up. `twin-at-bound` has one more twin.
 scenario: twin-below-bound
 description: One of four hospitals equivocates across a partition; two-thirds quorums prevent a fork.
 seed: 42

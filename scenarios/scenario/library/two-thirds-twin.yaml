@@ -1,6 +1,6 @@
-# The adversary of majority-twin under two thirds: four of five votes are needed, and neither side
-# of the cut has them. The hospitals wait until the network heals and never record different blocks.
-# hospital-5 never leads here; what happens when it does is the scenario two-faced-leader.
+# The attack of `majority-twin` against two-thirds quorums. Four of five votes are needed, and neither side of the
+# partition has them. The hospitals wait until it heals and never record different blocks. hospital-5 never leads
+# here; in `two-faced-leader` it does.
 scenario: two-thirds-twin
 description: "The attack of majority-twin against two-thirds quorums: the ledger does not fork."
 seed: 42

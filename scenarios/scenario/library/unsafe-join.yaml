@@ -1,6 +1,6 @@
-# Whom a hospital trusts is its own affair, as long as nobody can decide apart. hospital-6 asks to join
-# with quorum sets under which two groups of three decide without each other. The coalition turns it
-# down, and the ledger names the two quorums. hospital-5 then trusts more widely, which is harmless.
+# Hospitals choose their own quorum sets, provided that all quorums intersect. hospital-6 asks to join with quorum
+# sets that allow two disjoint quorums of three. The coalition refuses, and the ledger names the two quorums.
+# hospital-5 then widens its quorum set, which is harmless.
 scenario: unsafe-join
 description: A hospital asks to join with quorum sets that would break quorum intersection; the coalition refuses.
 seed: 42

@@ -1,6 +1,6 @@
 # The experiment of ZKFL-PQ (arXiv 2603.03398) without a defence: its data, model and training, and its attacker,
-# who sends noise from round 4 on. Nobody measures what is learned, and the mean carries the noise to everybody.
-# Training goes on from there until weights overflow; such a model is refused whatever is checked.
+# who sends noise from round 4 on. Candidates are not validated, so the noise enters the model. Training continues
+# until the weights overflow; such a model is always rejected.
 scenario: zkfl-pq-plain
 description: "The attack of the ZKFL-PQ paper on plain averaging: accuracy collapses from round 4 on, as published."
 seed: 42

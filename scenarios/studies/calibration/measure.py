@@ -109,7 +109,7 @@ def _summary(scenario: Scenario, seeds: tuple[int, ...], counted: Sequence[Count
     names = sorted({name for counts in counted for name in counts} - {GOOD})
     if not any(GOOD in counts for counts in counted):
         raise StudyError(
-            "expected a candidate that nobody poisoned, found none that an honest hospital judged; "
+            "expected a clean candidate, found none that an honest hospital judged; "
             "let some hospitals be honest in some rounds"
         )
 

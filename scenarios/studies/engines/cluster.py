@@ -201,7 +201,7 @@ class DaskEngine:
 
         error = failed.exception()
         if isinstance(error, KilledWorker):
-            raise WorkersLost(f"the scheduler {self._name} lost worker after worker with one task")
+            raise WorkersLost(f"the scheduler {self._name} lost several workers to one task")
         if isinstance(error, CancelledError | OSError):
             raise self._lost(error)
         return False

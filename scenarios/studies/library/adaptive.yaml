@@ -1,6 +1,6 @@
-# Whoever corrupts hospitals can choose them beforehand, or look first at who will lead: the lots of
-# SCP's nomination are public as soon as the last slot is decided, and PBFT's turns are for ever. What
-# does looking first cost the coalition? Both choose silent hospitals, below the bound.
+# A static attacker chooses its hospitals in advance; an adaptive one first learns who will lead. SCP's nomination
+# priorities are public once the previous slot is decided, and PBFT's rotation is always public. How much latency
+# does this knowledge add? Both attackers silence hospitals within the fault threshold.
 study: adaptive
 description: Extra latency if an attacker silences hospitals after the leaders are drawn, not before.
 fidelity: protocol

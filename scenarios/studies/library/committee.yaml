@@ -1,6 +1,6 @@
-# A committee is drawn by lot from a thousand hospitals, some of which lie and rule the network. How
-# large must it be so that liars hardly ever fork it? Theory: their number is hypergeometric, and
-# 2T - n of them are enough, with T = floor(2n/3) + 1.
+# A committee is drawn at random from a thousand hospitals. Some are Byzantine and control the network. Which size
+# makes a fork unlikely? Theory: the number of Byzantine members is hypergeometric, and 2T - n of them can fork,
+# with T = floor(2n/3) + 1.
 study: committee
 description: How often a randomly drawn committee forks, by its size and the share of Byzantine hospitals.
 fidelity: protocol

@@ -1,6 +1,6 @@
-# Does a coalition plan better than a hospital alone? A policy is worth what patients whom nobody has treated can
-# expect of it: control of the tumour without harm. Where hospitals treat unlike patients, each alone learns how to
-# treat its own.
+# Does a coalition learn a better dosing policy than a single hospital? A policy is scored by the expected outcome
+# for held-out patients: tumour control without harm. With non-IID data, a single hospital learns to treat only
+# its own type of patient.
 study: dose-planning
 description: Expected outcome of a dosing policy learned jointly, locally and from pooled data.
 fidelity: learning

@@ -1,7 +1,6 @@
-# Twelve hospitals in four countries trust two of three hospitals in three of four countries, or more
-# than two thirds of all. Whoever chooses which hospitals fail needs four of them to stop either; if
-# they fail by chance, the two-level sets bear more. Liars are another matter: two of them, in
-# different countries, split the two-level sets, and it takes six to split the flat ones.
+# Twelve hospitals in four countries require two of three hospitals in three countries, or more than two thirds of
+# all. Four targeted crashes halt either form; the two-level sets tolerate more random crashes. Two Byzantine
+# hospitals in different countries split the two-level sets, and six are needed for the flat ones.
 study: hierarchical-trust
 description: Fault tolerance of two-level and flat quorum sets under targeted crashes, random crashes and equivocation.
 fidelity: protocol

@@ -1,6 +1,6 @@
-# With how many faulty hospitals does a coalition of sixteen still decide in time, if they are the ones
-# that would lead? Theory bears five of them, whenever. Each protocol waits for one after the other
-# before an honest one leads: PBFT twice as long each time, SCP a little longer.
+# How many faulty leaders can a coalition of sixteen tolerate and still decide in time? Without a time limit,
+# theory says five. Each protocol times out on one faulty leader after the other. PBFT doubles its timeout each
+# time, and SCP increases it a little.
 study: liveness
 description: How many faulty leaders a coalition tolerates, by fault, timeout and time limit.
 fidelity: protocol
@@ -33,7 +33,7 @@ question: {kind: threshold, of: termination, level: 50 %}    # the median run de
 replications: 40
 batch: 5
 
-# With time enough nothing below the bound stops anybody. What is in time depends on the timeouts.
+# With enough time, faults within the threshold never halt the coalition. The time needed depends on the timeouts.
 expect:
   - thresholds: {where: {time_limit: 10 min}, located: never}
   - thresholds: {where: {time_limit: 1 min, protocol.name: scp}, located: never}

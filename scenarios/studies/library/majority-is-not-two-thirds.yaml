@@ -1,6 +1,5 @@
-# Why two thirds, and not more than half? In an odd coalition two majorities meet in one hospital only:
-# if that one has two faces, it tells each half what it wants to hear, and they decide differently.
-# Two thirds pay for safety with liveness: fewer silent hospitals stop them.
+# In a coalition of odd size, two majorities may share only one hospital. If it equivocates, they decide
+# differently. Two-thirds quorums trade liveness for safety: fewer unresponsive hospitals halt them.
 study: majority-is-not-two-thirds
 description: Fault thresholds of simple-majority and two-thirds quorums.
 fidelity: protocol
@@ -19,7 +18,7 @@ sweep:
   adversary:
     two-faced:
       faulty.fault: {kind: split}
-      faulty.count: theory      # nobody, and on both sides of the bound
+      faulty.count: theory      # zero, and both sides of the threshold
       question.of: agreement
     silent:
       faulty.fault: {kind: silence}

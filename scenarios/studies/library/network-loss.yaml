@@ -1,7 +1,6 @@
-# Messages that get lost are lost for good, and everybody says again now and then what they said last.
-# How often does every hospital still decide in time? What is in time depends on two timers, how often
-# things are said again and when the run ends, so both are axes. PBFT, which needs most messages to
-# arrive in a row, is the first to be late.
+# The transport does not resend lost messages; hospitals periodically retransmit their latest statements. How
+# often do all decide in time? That depends on the retransmission interval and on the time limit, so both are
+# axes. PBFT needs the most consecutive deliveries and is the first to be late.
 study: network-loss
 description: How often all hospitals decide in time when messages are lost, by protocol and retransmission interval.
 fidelity: protocol

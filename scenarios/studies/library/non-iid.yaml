@@ -18,8 +18,8 @@ question: {kind: mean, of: test_score}
 replications: 8
 batch: 8
 
-# The end is the same: ten rounds make up for unlike patients in this task. The way there is not: a model
-# that travels follows whom it visited last, and the more unlike they are the more it swings.
+# After ten rounds, non-IID data make no difference in this task. Before that, a sequentially trained model
+# follows the last hospital, and oscillates more as the skew grows.
 expect:
   - {at_least: 95 %}
   - where: {training.scheme: fedavg, data.alpha: 0.3}

@@ -1,7 +1,6 @@
-# A bound on the norm of updates, tau: which honest updates are longer, by the learning rate, and what an
-# attack loses by it, by the number of attackers. From round 2 on an attacker hands in noise of N(0, 50^2)
-# with a forged proof, as in the second source; the last one keeps to the bound, and turns its update
-# round. The learning rate matters to honest updates, so the attackers need but one.
+# The norm bound tau is varied together with the learning rate and the number of attackers. From round 2 on an
+# attacker submits noise of N(0, 50^2) with a forged proof, as in ZKFL-PQ. In the last variant it flips the sign
+# of its update and stays within the bound. The learning rate affects honest updates, so the attacks use only one.
 study: norm-bound-sweep
 description: False positives and detection rate by norm bound, learning rate and number of attackers.
 fidelity: full
@@ -37,9 +36,9 @@ question: {kind: mean, of: honest_over_rate}
 replications: 6
 batch: 1
 
-# At one learning rate a bound meets no honest update, at another a third of them or all: no bound is right
-# by itself, and here what is longer is clipped and still counts. Forged proofs are found however many
-# forge. What keeps to the bound passes, and is as small as the bound makes it.
+# The same bound affects no honest update at one learning rate, and a third or all of them at another. Longer
+# updates are clipped and still count. All forged proofs are detected. An attack within the bound passes, with
+# limited influence.
 expect:
   - where: {case: rate 0.01, proof.norm_bound: [0.5, 1.0]}
     of: honest_over_rate

@@ -1,6 +1,6 @@
-# What is a peer review of data worth? The scanner of one hospital gets worse, and from slot 5 on its images are
-# below the bar. With reviews it is out after a few rounds; without them it learns on from noise, and so does
-# everybody. The check on G is the same in both.
+# One hospital's scanner degrades, and from slot 5 on its images are below the quality threshold. With peer review
+# the hospital is suspended after a few rounds; without it, the coalition keeps training on noise. The check on G
+# is the same in both.
 study: peer-review
 description: Accuracy with and without peer review of data while one scanner degrades.
 fidelity: full

@@ -1,6 +1,6 @@
-# Robust rules look at single updates, and hidden updates cannot be looked at. What is left is a bound on the norm of
-# each, proven in zero knowledge, and the mean. What does that cost in defence, and in time? One of seven hospitals
-# attacks from round 2 on, and keeps to the bound where there is one.
+# Robust rules need single updates, which secure aggregation hides. The remaining defence is a norm bound, proven
+# in zero knowledge. What does that cost in robustness and in time? One of seven hospitals attacks from round 2
+# on, within the bound if there is one.
 study: price-of-secrecy
 description: What secure aggregation costs in robustness, latency and traffic.
 fidelity: full
@@ -32,8 +32,8 @@ question: {kind: mean, of: test_score}
 replications: 3
 batch: 1
 
-# A bound holds a loud attack as well as robust rules do. It lets a quiet one through
-# that admission refuses. Hidden rounds take two slots, and so longer than proven ones in clear.
+# A bound stops a large-norm attack as well as robust rules do, but passes a stealthy one that admission refuses.
+# Masked rounds take two slots, and so longer than proven rounds in plaintext.
 expect:
   - {where: {updates: ['clear, robust rules', 'clear, proven', 'hidden, proven'], attack: turned update x20}, at_least: 85 %}
   - where: {updates: 'hidden, proven', attack: backdoor}

@@ -1,5 +1,5 @@
-# What proving and verifying costs, in simulated time by the cost profile: by the size of the model
-# and by hospitals, of whom every one verifies every proof.
+# Simulated time for proving and verifying, by the size of the model and the number of hospitals. Times come from
+# the cost profile. Every hospital verifies every proof.
 study: proof-cost
 description: Computing time and traffic of norm proofs, by model size and number of verifying hospitals.
 fidelity: full
@@ -14,7 +14,7 @@ sweep:
   parameters:
     "530": {model.hidden: [16]}
     "10,001": {model.hidden: [303]}
-    "109,001": {model.hidden: [3303]}   # five more than in the second source
+    "109,001": {model.hidden: [3303]}   # five more than in ZKFL-PQ
   hospitals: [4, 7, 10]
   proof:
     without: {training.scheme: fedavg}
@@ -24,8 +24,8 @@ question: {kind: mean, of: round_us}
 replications: 3
 batch: 1
 
-# All verify all: with ten hospitals, n^2 - 1 makes six to seven times the work of four. What is proven
-# matters less: two hundred times the parameters take a third more time, and four to six times the bytes.
+# Verification grows as n^2 - 1, so ten hospitals do six to seven times the work of four. Model size matters less:
+# two hundred times the parameters take a third more time, and four to six times the bytes.
 expect:
   - {where: {proof: without}, of: check_proof_us, at_most: 0 s}
   - where: {proof: with}

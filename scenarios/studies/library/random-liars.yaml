@@ -1,6 +1,6 @@
-# Nobody chooses which hospitals fail: each is faulty with a chance of its own, or all of a country are
-# at once. How often does a coalition of twelve then stop, or fork? Both ways a hospital is faulty
-# equally often. Theory counts all sets of faulty hospitals, and knows nothing of the attack.
+# Hospitals fail at random, independently or country by country, with the same probability per hospital. How often
+# does a coalition of twelve halt or fork? Theory enumerates all sets of faulty hospitals, independently of the
+# simulated attack.
 study: random-liars
 description: Probability of a halt or a fork under random faults, independent or country by country.
 fidelity: protocol
@@ -54,8 +54,8 @@ question: {kind: rate}
 replications: 60
 batch: 20
 
-# Whoever fails alone is borne more easily; two levels of trust help against silence by chance and cost
-# much against liars. Whole countries make no difference between the two.
+# Independent faults are tolerated more often. Two-level quorum sets help against random crashes and are much
+# weaker against equivocation. If whole countries fail, both forms behave the same.
 expect:
   - rates: theory
   - where: {trust: two-level, fault: silent, together: alone, chance: "20 %"}

@@ -1,11 +1,10 @@
-# What do faults by chance do to a network that exists? It stands here as any five of seven
-# organisations with two of three nodes each, which is Stellar's core since 2020. Another one is read
-# from its list of nodes, and takes its place:
+# Random faults in a real network: Stellar's core since 2020, where a quorum is five of seven organisations with
+# two of three nodes each. To study another network, import its list of nodes:
 #
 #     tclearn quorums nodes.json --scenario mine.yaml
 #     tclearn study real-trust-graphs --set base=mine.yaml
 #
-# Theory counts all sets of faulty nodes; each fork is one that SCP went into, with who is to blame.
+# Theory enumerates all sets of faulty nodes. Each counted fork occurred in a run of SCP, with its culprits.
 study: real-trust-graphs
 description: Probability of a halt or a fork in Stellar's core network if nodes or organisations fail at random.
 fidelity: protocol
@@ -34,7 +33,7 @@ question: {kind: rate}
 replications: 20
 batch: 5
 
-# Silence is borne, and lies are not: three liars in three organisations are enough.
+# Crashes are tolerated well, but three Byzantine nodes in three organisations can fork the network.
 expect:
   - rates: theory
   - {of: accountability, at_least: 100 %}

@@ -1,8 +1,7 @@
-# How long does it take until the last hospital has decided? PBFT takes three phases, the counted vote
-# one; SCP nominates and balances. With world-wide links the distances count, and hardly the number.
-# Agreement is measured by itself, and with the verdicts on a candidate before it. The normal delays are
-# those of an independent simulator (csienslab/BFT-Simulator), which measures PBFT by itself until more
-# than two thirds have decided: 789 to 798 ms for 16 nodes, 799 to 804 ms for 64.
+# Time until the last hospital has decided. PBFT takes three phases and the majority vote one; SCP nominates and
+# then runs ballots. On worldwide links distance matters more than size. Agreement is measured alone, and with the
+# validation before it. The normal delays are those of an independent simulator (csienslab/BFT-Simulator), which
+# measures PBFT alone until more than two thirds have decided: 789 to 798 ms for 16 nodes, 799 to 804 ms for 64.
 study: round-latency
 description: Median time to decision by size, protocol and network, with and without validation.
 fidelity: protocol

@@ -1,6 +1,6 @@
-# ZKFL-PQ (arXiv 2603.03398) shows two figures: the average without a defence falls to 23 %, its own scheme stays at
-# 100 %. Is it the proofs? Under the same attack a look at each update, or a median, does as well. What proofs add is
-# that nobody has to look: `tclearn run zkfl-pq-plain --set 'proof={norm_bound: 5}'`.
+# ZKFL-PQ (arXiv 2603.03398) reports 23 % accuracy for plain averaging and 100 % for its own scheme. Under the
+# same attack, per-update filtering or a median does as well. The advantage of proofs is that updates need not be
+# inspected: `tclearn run zkfl-pq-plain --set 'proof={norm_bound: 5}'`.
 study: second-source
 description: The attack of the ZKFL-PQ paper on plain averaging and on standard defences.
 fidelity: learning

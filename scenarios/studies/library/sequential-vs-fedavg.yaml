@@ -1,5 +1,5 @@
-# The model travels from hospital to hospital, or all train and average. Beside both, on the same unseen patients T:
-# training at each hospital alone and on all data together, as long as a hospital trains in the coalition.
+# Sequential training and federated averaging, scored on the same test set T. The baselines train locally and on
+# pooled data, for as long as one hospital trains in the coalition.
 study: sequential-vs-fedavg
 description: Test accuracy by number of rounds, for sequential training and federated averaging.
 fidelity: learning
@@ -18,7 +18,7 @@ question: {kind: mean, of: test_score}
 replications: 12
 batch: 12
 
-# On hospitals that are alike, travelling and averaging end alike, for five times the training in each round.
+# With IID data both schemes reach the same score; averaging trains five times as much per round.
 expect:
   - {where: {rounds: 20}, at_least: 91 %, at_most: 98 %}
   - where: {rounds: 20}

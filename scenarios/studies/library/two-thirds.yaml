@@ -1,8 +1,7 @@
-# With how many faulty hospitals does a coalition break? Each hospital trusts more than two thirds of
-# all. Three adversaries, each against the property that it threatens: liars with two faces and power
-# over the network split the others, silent hospitals stop them, naysayers refuse a good candidate.
-# Theory: a quorum has T = floor(2n/3) + 1 members; 2T - n liars split, n - T + 1 silent ones stop.
-# The two numbers are one where n leaves 1 when divided by 3; elsewhere it takes more liars.
+# Each hospital requires more than two thirds of all. Three adversaries attack one property each. Equivocating
+# hospitals that control the network cause a fork, unresponsive ones a halt, and those that always reject block a
+# good candidate. Theory: a quorum has T = floor(2n/3) + 1 members; 2T - n hospitals can fork, and n - T + 1 can
+# halt. The two numbers are equal for n = 3f + 1; otherwise a fork takes more.
 study: two-thirds
 description: Fault thresholds for agreement, termination and decision correctness with two-thirds quorums, n = 4 to 64.
 fidelity: protocol
@@ -21,7 +20,7 @@ sweep:
   adversary:
     two-faced:
       question.adversaries: [split, guided, twins, equivocation]
-      faulty.count: theory      # nobody, and on both sides of the bound
+      faulty.count: theory      # zero, and both sides of the threshold
       question.of: agreement
     silent:
       faulty: {fault: {kind: silence}, count: theory, placement: leaders}

@@ -1,5 +1,5 @@
-# Some hospitals have hardly any patients of a class. What they learn alone is bad for that class, and good for the
-# others, so that a bound for every single class takes them for attackers. The mean over the classes tells them apart.
+# Some hospitals have hardly any patients of one class. Their updates harm that class and help the others, so a
+# bound for each class mistakes them for attackers. A bound on the mean over the classes does not.
 study: unlike-hospitals
 description: How often honest hospitals with non-IID data are quarantined, by filtering criterion.
 fidelity: learning

@@ -1,6 +1,6 @@
-# A fixed threshold is too wide for one task and too narrow for the next. `conformal` refuses a loss that is larger than
-# those of the last 20 candidates: one false alarm in 21, whatever the task. `length` refuses models that go farther
-# than is usual. The attacker comes late, when updates are small and weak attacks pass.
+# A fixed threshold is too wide for one task and too narrow for another. `conformal` rejects a loss above those of
+# the last 20 candidates, which gives one false positive in 21 on any task. `length` rejects unusually long steps.
+# The attack starts late, when updates are small and weak attacks pass.
 study: usual-losses
 description: "Fixed thresholds against thresholds learned from history: false positives and detection of weak attacks."
 fidelity: learning
@@ -10,7 +10,7 @@ scenario:
   rounds: 60
   hospitals: 5
   model: {kind: logistic}
-  protocol: {quarantine_after: 0}                              # each alarm counts by itself
+  protocol: {quarantine_after: 0}                              # count rejections independently
   validation: {epsilon_global: 20 %, epsilon_local: 60 %}
   signature: Ed25519
 

@@ -1,7 +1,6 @@
-# What can hospitals do that vote together? With T the number of equal verdicts that decide: T of them have
-# whatever they like accepted, n - T + 1 have whatever they like refused, and 2T - n with two faces and
-# power over the network lead the others to different decisions. More than half guard against the first,
-# more than two thirds against the last; no rule guards against all three.
+# Let T equal verdicts decide. Then T colluders can accept any model, n - T + 1 can reject any model, and 2T - n
+# that equivocate and control the network can fork the ledger. A larger T makes the first and the last harder, and
+# the second easier.
 study: voting-coalitions
 description: How many colluding hospitals it takes to accept a bad model, reject a good one, or fork the ledger.
 fidelity: protocol
@@ -19,7 +18,7 @@ sweep:
     accept:
       faulty.fault: {kind: bias, verdict: accept}
       question.of: judgement
-      verdicts.good: 0 %      # nobody honest thinks well of the candidate
+      verdicts.good: 0 %      # every honest hospital rejects the candidate
     refuse:
       faulty.fault: {kind: bias, verdict: reject}
       question.of: judgement

@@ -1,6 +1,6 @@
-# A hospital runs twice under one key and leads the slot: it shows two candidates, and has no power over the
-# network. Chance alone decides who hears which vote first. Under a plain majority that is enough now
-# and then: some slots are forked. Under two thirds it never is.
+# The leader runs twice under one key and proposes two candidates, without control over the network. Random delays
+# decide which vote arrives first. This forks some slots with simple-majority quorums, and none with two-thirds
+# quorums.
 study: weak-network
 description: How often an equivocating leader forks a slot without control over the network.
 fidelity: protocol
@@ -20,7 +20,7 @@ sweep:
 faulty:
   count: [1]
   fault: {kind: twin}
-  placement: first            # who leads
+  placement: first            # the leader
 
 question: {kind: rate, of: agreement, is: violated}
 replications: 600
