@@ -12,9 +12,12 @@ from .format.block import Core, RecordType
 from .format.candidate import ModelCandidate
 from .format.model import ModelFile
 from .format.notice import OpinionNotice, RollBackNotice
+from .format.recall import RecallEvidence, Trigger
 
 MODELS_MAX: Final = 100
 """Models that a reader remembers: so far back a coalition can go."""
+TRIGGERS_MAX: Final = 100
+"""Recalled triggers against which candidates are checked; the oldest are forgotten."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +47,15 @@ def models_after(models: Models, core: Core) -> Models:
             return models
 
 
+def triggers_after(triggers: tuple[Trigger, ...], core: Core) -> tuple[Trigger, ...]:
+    """The triggers of the backdoors that were recalled, after a block."""
+    match core.type, core.body:
+        case RecordType.ROLL_BACK, RollBackNotice(recall=RecallEvidence(trigger=Trigger() as new)):
+            return (*triggers, new)[-TRIGGERS_MAX:]
+        case _:
+            return triggers
+
+
 def check_known_model(models: Models, notice: OpinionNotice | RollBackNotice) -> None:
     """Check that a notice is about a model of the chain, and that there is one to go back from.
 
@@ -59,3 +71,7 @@ def check_known_model(models: Models, notice: OpinionNotice | RollBackNotice) ->
     if named not in [(each.height, each.model.tensors) for each in models[:-1]]:
         expected = f"a model in use before that of height {models[-1].height}"
         raise Violation("UNKNOWN_MODEL", expected, f"{notice.model.hex()} of {notice.height}")
+    withdrawn = [each.height for each in models if each.height > notice.height]
+    if notice.recall is not None and notice.recall.tested not in withdrawn:
+        expected = "evidence about a model that the recall withdraws"
+        raise Violation("UNKNOWN_MODEL", expected, f"height {notice.recall.tested}")

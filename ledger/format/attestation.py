@@ -25,6 +25,7 @@ from .notice import (
     QualityNotice,
     RollBackNotice,
 )
+from .recall import RECALL_EVIDENCE
 from .versions import CURRENT
 from .versions.format import Format
 
@@ -83,6 +84,7 @@ def attestations(
             )
         case RollBackNotice():
             said = [*place, body.author, body.height, body.model, body.reason]
+            said += [] if body.recall is None else [RECALL_EVIDENCE.write(body.recall)]
             return (Attestation(body.author, "tclearn/roll-back/v1", said),)
         case MembershipNotice():
             if body.action not in _OWN_ACTIONS:

@@ -14,6 +14,7 @@ from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId
 
 from .genesis import MEMBER, QUORUM_SETS, Member
+from .recall import RECALL_EVIDENCE, RecallEvidence
 
 MILLION = 1_000_000
 """Ratings and scores are millionths."""
@@ -136,6 +137,8 @@ class RollBackNotice:
     """Tensor digest of that model."""
     reason: str
     """Why, for people."""
+    recall: Annotated[RecallEvidence, RECALL_EVIDENCE] | None = None
+    """What its author found, if the rollback is a recall."""
 
 
 Notice = EvidenceNotice | MembershipNotice | OpinionNotice | QualityNotice | RollBackNotice
@@ -182,5 +185,7 @@ def summary(notice: Notice) -> str:
             return f"opinion of {expert}"
         case QualityNotice(owner=owner):
             return f"data of {owner}"
+        case RollBackNotice(height=height, recall=RecallEvidence(ground=ground)):
+            return f"{ground}: back to {height}"
         case RollBackNotice(height=height, author=author):
             return f"back to {height}, says {author}"

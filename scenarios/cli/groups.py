@@ -20,6 +20,7 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "authority-outage",
         "crash-recover",
         "partition-heals",
+        "read-only",
         "slow-links",
     ),
     "Equivocation and forks": (
@@ -59,6 +60,7 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "members-change",
         "unsafe-join",
         "contained",
+        "leaked-key",
         "consent-withdrawn",
         "peer-review",
         "opinions",

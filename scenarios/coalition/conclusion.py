@@ -50,9 +50,13 @@ def conclude(
     rows = tuple(_row(host, member, traffic) for host, member in hosts)
     first = coalition.first_model
     first_score, first_loss = first.claim.global_score_ppm, coalition.plan.global_loss(first.file)
-    last = next((row for row in reversed(rounds) if row.type is RecordType.ACCEPTED), None)
+    replica = next(member.replica for host, member in hosts if host.instance in awaited)
+    changes = (RecordType.ACCEPTED, RecordType.ROLL_BACK)
+    last = next((row for row in reversed(rounds) if row.type in changes), None)
+    if last is not None and last.type is RecordType.ROLL_BACK:
+        last = recorder.rounds.get(replica.state.models[-1].height)
     author_count = 0 if last is None else len(last.authors)
-    model = next(member.replica.model for host, member in hosts if host.instance in awaited)
+    model = replica.model
     sent = _sent_counts(hosts, monitor)
     loss = privacy_loss(scenario, coalition.plan.privacy, coalition.cohort, sent)
     return Outcome(

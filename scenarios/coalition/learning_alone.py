@@ -59,6 +59,8 @@ def why_not(scenario: Scenario) -> str | None:
         return "protection: keys are made and hidden updates are added up in whole runs"
     if scenario.proof is not None:
         return "proof: norms are proven in whole runs"
+    if scenario.recall is not None:
+        return "recall: recalls are put to the vote in whole runs"
     if scenario.review is not None:
         return "review: data are put to the vote in whole runs"
     if scenario.notices:

@@ -221,7 +221,8 @@ class _Replica:
                 is_sum = self._is_sum(before, body)
                 if not is_sum:
                     return None if is_sum is None else Assessment(accept=False, reason=SUM_REASON)
-                return _assessment(self._cache.validation(seal.node, body, bar))
+                found = self._cache.validation(seal.node, body, bar)
+                return _assessment(self._cache.guarded(found, body, before))
             case EndCandidate():
                 if seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2

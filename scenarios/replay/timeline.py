@@ -54,6 +54,9 @@ Kind = Literal[
     "crashes",
     "recovers",
     "catches up",
+    "finds harm",
+    "read-only",
+    "read-write",
 ]
 """What happens in a moment."""
 MAIN: tuple[Kind, ...] = (
@@ -68,6 +71,9 @@ MAIN: tuple[Kind, ...] = (
     "crashes",
     "recovers",
     "catches up",
+    "finds harm",
+    "read-only",
+    "read-write",
 )
 """What a summary shows."""
 
@@ -82,6 +88,9 @@ _OF_TRACE: Mapping[str, Kind] = {
     "crash": "crashes",
     "recover": "recovers",
     "catch-up": "catches up",
+    "alarm": "finds harm",
+    "read-only": "read-only",
+    "read-write": "read-write",
 }
 """Events of a trace; all others are statements that the hospital makes."""
 _STATED = ("slot", "value")

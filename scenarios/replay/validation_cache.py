@@ -20,6 +20,7 @@ from ..coalition.learning.candidates import claim_of
 from ..coalition.learning.committed_data import CommittedData
 from ..coalition.learning.judge import FIRST_BAR, Judge
 from ..coalition.learning.plan import TrainingPlan
+from ..coalition.learning.triggers import guarded
 
 Bars = Mapping[NodeId, AcceptanceThreshold]
 """What a candidate is measured against, by hospital."""
@@ -121,6 +122,12 @@ class ValidationCache:
             self._validations[key] = self._judges[node].validate(file, claim_of(candidate), bar)
             self.validation_count += 1
         return self._validations[key]
+
+    def guarded(
+        self, found: Validation, candidate: ModelCandidate, before: ChainState
+    ) -> Validation:
+        """The same after the check for recalled backdoors."""
+        return guarded(found, self._plan, self._file(candidate), before.triggers)
 
     def raised(self, bars: Bars, candidate: ModelCandidate) -> Bars:
         """The bars after this candidate was accepted.

@@ -36,7 +36,9 @@ _SAID: Final = frozenset(
     | {"pre-prepare", "view-prepare", "view-commit", "view-change", "new-view"}
 )
 """What a hospital says on its way to a decision."""
-_OF_NO_SLOT: Final = frozenset({"crash", "recover", "accuse", "refuse", "catch-up"})
+_OF_NO_SLOT: Final = frozenset(
+    {"crash", "recover", "accuse", "refuse", "catch-up", "alarm", "read-only", "read-write"}
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,6 +267,8 @@ def _detail(what: str, event: Mapping[str, Any]) -> str:
             text = f"{event['node']}"
         case "refuse":
             text = f"{event['from']}: {event['reason']}"
+        case "alarm":
+            text = f"{event['ground']}"
         case "catch-up":
             text = f"to height {event['height']}, by {event['by']}"
         case _:

@@ -16,6 +16,7 @@ __all__ = [
     "models",
     "moments",
     "norm_proofs",
+    "recalls",
     "recorded",
     "records",
     "results",

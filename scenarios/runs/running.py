@@ -199,6 +199,7 @@ def _carried_out(
 ) -> RunResult:
     """Play a run, or the rest of one, and write down what came out."""
     from ..coalition.run import simulate
+    from .drill_measures import measure_drill, read_only_periods
     from .metrics import write_tables
     from .record_scores import measure_records
     from .wire_meter import meter_for
@@ -215,6 +216,10 @@ def _carried_out(
         summary = replace(summary, wire=None if meter is None else meter.counted)
         if outcome.stopped_by is None:
             summary = replace(summary, records=measure_records(scenario, coalition, directory.path))
+        if scenario.recall is not None and outcome.stopped_by is None:
+            summary = replace(summary, drill=measure_drill(directory, coalition, outcome))
+        if scenario.protocol.read_only_after_us is not None:
+            summary = replace(summary, read_only=read_only_periods(directory.trace))
         directory.write_summary(summary.as_json())
         has_ended = outcome.ending is Ending.FINISHED
         if has_ended:

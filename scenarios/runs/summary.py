@@ -19,6 +19,7 @@ from ..runtime.findings import Status
 from ..screening.result import Screening
 from .defences import SearchResult
 from .dosing import DosingYardsticks
+from .drill import Drill, ReadOnlyPeriod
 from .errors import ReportError
 from .norm_proofs import NormProofs
 from .records import RecordsResult
@@ -180,6 +181,10 @@ class Summary:
     """By a number of hospitals, what part of T is told right whatever they handed in last."""
     trigger_success: int | None = None
     """What part of the patients whom a backdoor is about it gets its way with, in millionths."""
+    drill: Drill | None = None
+    """The recalls, if hospitals examine accepted models."""
+    read_only: tuple[ReadOnlyPeriod, ...] | None = None
+    """When hospitals reached no quorum, with `protocol.read_only_after`."""
     bounds: tuple[float, ...] | None = None
     """The adaptive norm bound in each round."""
     search: SearchResult | None = None

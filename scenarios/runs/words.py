@@ -12,6 +12,7 @@ from ..text.parts import Facts, Part, bold
 from ..text.words import percent, plural, seconds, size
 from .defences import defence_rows
 from .dosing import dosing_rows
+from .drill import drill_rows, read_only_words
 from .norm_proofs import proof_rows
 from .records import record_rows
 from .summary import FAILED, RUNNING, Cheats, InvariantResult, PrivacySummary, Summary
@@ -83,6 +84,10 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
         yield "privacy", privacy_words(facts.privacy)
     if facts.trigger_success is not None:
         yield "backdoor", f"success rate {percent(facts.trigger_success)} on T"
+    if facts.drill is not None:
+        yield from drill_rows(facts.drill)
+    if facts.read_only is not None:
+        yield "read-only", read_only_words(facts.read_only)
     if facts.wire is not None:
         now, later = size(facts.wire.readable), size(facts.wire.readable_later)
         read = f"an outsider reads {now} today, {later} once X25519 is broken"

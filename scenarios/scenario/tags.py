@@ -25,7 +25,12 @@ _SETS: Final[YamlPath] = ("protocol", "quorum_sets")
 
 _POSITION: Final = re.compile(r"last(?:-([1-9][0-9]{0,2}))?(/twin)?")
 
-_SECTIONS: Final[tuple[YamlPath, ...]] = (("faults",), ("notices",), ("review", "conflicts"))
+_SECTIONS: Final[tuple[YamlPath, ...]] = (
+    ("faults",),
+    ("notices",),
+    ("review", "conflicts"),
+    ("recall", "trust"),
+)
 """Where hospitals may be named so."""
 
 _ONE: Final = frozenset({"hospital", "victim"})

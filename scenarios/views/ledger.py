@@ -22,6 +22,7 @@ from tclearn.ledger.format.notice import (
     Notice,
     OpinionNotice,
     QualityNotice,
+    RollBackNotice,
     summary,
 )
 from tclearn.ledger.format.seal import VerdictSeal, VoteSeal
@@ -32,6 +33,7 @@ from ..runs.norm_proofs import rule_words
 from ..text.parts import Facts, Output, Part, Table, Text, bad, good
 from ..text.shell import shell_word
 from ..text.words import percent, plural, seconds, short_digest
+from .recalls import evidence_words
 
 _NOT_CHECKED = "the records before it, and so whether it was its proposer's turn"
 
@@ -242,6 +244,9 @@ def _notice_facts(body: Candidate) -> Iterator[tuple[str, str]]:
     match body:
         case MembershipNotice():
             yield "about", f"{summary(body)}: {body.reason}"
+        case RollBackNotice():
+            yield "about", f"{summary(body)}: {body.reason}"
+            yield "evidence", evidence_words(body.recall)
         case EvidenceNotice() | OpinionNotice() | QualityNotice():
             yield "about", summary(body)
         case _:

@@ -25,6 +25,7 @@ READERS = (
     "ledger prove run 1",
     "ledger policy run",
     "ledger opinions run",
+    "ledger recalls run",
     "ledger model-at run 1",
     "ledger diff run run",
     "evidence run/evidence/0.cbor --genesis run/ledger/hospital-2/00000000.seg",

@@ -8,7 +8,7 @@ from .v5 import FORMAT_5
 
 
 def _as_now(core: Map) -> Map:
-    """Refuse a genesis that turns on a later feature, which 0.1.0 could not read."""
+    """Refuse a record that uses a later feature, which 0.1.0 could not read."""
     body = core.get("body")
     if type(body) is dict:
         norm = body.get("norm")
@@ -21,6 +21,8 @@ def _as_now(core: Map) -> Map:
             later.add("protocol own")
         if later:
             raise misfit("a genesis without features of format 5", min(later))
+        if type(candidate := body.get("candidate")) is dict and "recall" in candidate:
+            raise misfit("a rollback without features of format 5", "recall")
     return FORMAT_5.as_now(core)
 
 

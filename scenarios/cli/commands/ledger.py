@@ -83,6 +83,16 @@ def data_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption =
     return data_output(state_at(replica_directory(directory, replica), when))
 
 
+@command(commands, "ledger recalls runs/backdoor")
+def recalls(directory: RunArgument, replica: ReplicaOption = None) -> Output:
+    """List recalls and other rollbacks: evidence, votes, withdrawn models, members concerned."""
+    from ...runs.history import replica_directory
+    from ...runs.recalls import rollbacks
+    from ...views.recalls import recalls_output
+
+    return recalls_output(rollbacks(replica_directory(directory, replica)))
+
+
 @command(commands, "ledger opinions runs/opinions")
 def opinions(directory: RunArgument, replica: ReplicaOption = None) -> Output:
     """List the models that experts have rated, the best first: median, mean, and score on G."""

@@ -15,6 +15,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
+from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Block, Core
 from tclearn.ledger.format.body import Body
 from tclearn.ledger.format.genesis import Member
@@ -29,17 +30,20 @@ from tclearn.ledger.format.notice import (
     membership,
 )
 from tclearn.ledger.holdings import UNLEARNING, unlearning_target
+from tclearn.ledger.models import check_known_model
 from tclearn.ledger.state import ChainState
 
 from ...runtime.payload import Effects, Post
 from ...scenario import notices as planned
 from ...scenario.quorum_sets import quorum_sets_of
+from ...scenario.recalls import robbed_hospitals
 from ...scenario.scenario import Scenario
 from ..founding import Coalition
 from ..state.incarnation import Incarnation
 from ..wire.handlers import handles
 from ..wire.messages import AHEAD, Motion, NoticeMessage
 from ..wire.sealing import refusal_of_change
+from .recalls import RecallDesk
 from .reviewing import reviewed
 from .rollback_check import RollbackCheck
 from .unlearning import unlearning_request
@@ -48,6 +52,8 @@ OPPOSED: Final = "opposed"
 """Reason of a verdict on a notice that this hospital votes against."""
 NO_LOSS: Final = "no-loss"
 """Reason of a verdict on a way back from a model that this hospital finds good."""
+UNCONFIRMED: Final = "unconfirmed"
+"""Reason of a verdict on a recall that this hospital can neither confirm nor trust."""
 UNHEARD: Final = "unheard"
 """Reason of a verdict on a key that a notice brings, of which its hospital told nobody before."""
 
@@ -64,8 +70,8 @@ def about(notice: Notice) -> About | None:
             return "opinion", expert
         case RollBackNotice(author=author, reason=reason) if reason == UNLEARNING:
             return "unlearn", author
-        case RollBackNotice(author=author):
-            return "roll-back", author
+        case RollBackNotice(author=author, recall=recall):
+            return "roll-back" if recall is None else "recall", author
         case QualityNotice(owner=owner):
             return "quality", owner
         case _:
@@ -91,12 +97,18 @@ class NoticePool:
         self._opinions: dict[int, OpinionNotice] = {}
         self._asked: dict[int, dict[tuple[NodeId, About], NoticeMessage]] = {}
         self._decided: dict[About, int] = {}
-        for block in mine.replica.blocks() if ordered and mine.replica.state.height else ():
+        section = shared.scenario.recall
+        self.recalls = None if section is None else RecallDesk(mine, section)
+        """Its recalls, if hospitals examine accepted models."""
+        asks = bool(ordered) or section is not None
+        for block in mine.replica.blocks() if asks and mine.replica.state.height else ():
             self.settle(block)
 
     def settle(self, block: Block) -> None:
         """Close what the coalition has decided, whichever way."""
         body = block.core.body
+        if self.recalls is not None:
+            self.recalls.settle(block.core)
         found = about(body) if isinstance(body, Notice) else None
         if found is None or self._is_unheard(body):
             return
@@ -120,19 +132,24 @@ class NoticePool:
     def ask(self) -> Effects:
         """Ask for what is due, in the slot after the one that opens."""
         mine, state = self._mine, self._mine.replica.state
+        examining = () if self.recalls is None else self.recalls.examine(state)
+        notice = next(filter(None, self._requests(state)), None)
+        if notice is None:
+            return examining
+        first = state.height + AHEAD
+        # Where updates are hidden, every other slot has no place for it.
+        messages = self._signed(notice, range(first, first + 1 + state.genesis.masks))
+        for message in messages:
+            self.keep(mine.config.instance, message)
+        return (*examining, *(Post(mine.config.peers, each, mine.signing) for each in messages))
+
+    def _requests(self, state: ChainState) -> Iterator[Notice | None]:
+        """The most urgent comes first. Without a valid key, a hospital can ask only for one."""
+        if self.recalls is not None and self._mine.decides:
+            yield self.recalls.request(state)
         due = [each for each in self._own if each.from_round <= state.round_count + 1]
-        # Whoever has no key that the others know is heard of nothing else.
         for each in sorted(due, key=lambda each: not isinstance(each, planned.Replace)):
-            notice = self._notice(each, state)
-            if notice is None:
-                continue
-            first = state.height + AHEAD
-            # Where updates are hidden, every other slot has no place for it.
-            messages = self._signed(notice, range(first, first + 1 + state.genesis.masks))
-            for message in messages:
-                self.keep(mine.config.instance, message)
-            return tuple(Post(mine.config.peers, message, mine.signing) for message in messages)
-        return ()
+            yield self._notice(each, state)
 
     def _signed(self, notice: Notice, turns: Iterable[int]) -> Sequence[NoticeMessage]:
         """A notice for some slots, but for those in which this hospital asks for something else."""
@@ -170,7 +187,8 @@ class NoticePool:
             for each in self._asked.get(state.height + 1, {}).values()
             if self._is_open(each, state) and self._is_signed(each, state)
         ]
-        for each in sound:
+        # A recall that all can check goes before one that needs trust, and before other requests.
+        for each in sorted(sound, key=lambda each: not _is_checkable_recall(each.notice)):
             if not isinstance(each.notice, QualityNotice):
                 return each.notice, b"", (each.seal,)
         return reviewed(sound, state)
@@ -186,14 +204,19 @@ class NoticePool:
 
     def _is_open(self, message: NoticeMessage, state: ChainState) -> bool:
         """Whether it is possible now, and was not asked for before its author knew a decision."""
+        if _is_overtaken(message.notice, state):
+            return False
         said = about(message.notice)
-        if said and said[0] == "unlearn" and not unlearning_target(state.holdings, message.notice):
-            return False  # another rollback came first
         return said is not None and message.turn > self._decided.get(said, -AHEAD) + AHEAD
 
     def judge(self, slot: int, name: Digest, core: Core, state: ChainState) -> Validated:
         """This hospital's verdict on what another asks for."""
         notice = core.body
+        if isinstance(notice, RollBackNotice) and notice.recall is not None:
+            basis = None if self.recalls is None else self.recalls.support(notice, state)
+            if basis is None:
+                return Validated(slot, name, accept=False, reason=UNCONFIRMED, scores=())
+            return Validated(slot, name, accept=True, reason=REASON_SOUND, scores=((basis, 1),))
         reason = refusal_of_change(state, core)
         needs_loss = unlearning_target(state.holdings, notice) is None
         if (
@@ -253,6 +276,23 @@ class NoticePool:
         return OpinionNotice(self._node, state.model.tensors, rating, text)
 
 
+def _is_overtaken(notice: Notice, state: ChainState) -> bool:
+    """Whether a rollback has withdrawn the model that a notice is about since it was signed."""
+    if isinstance(notice, RollBackNotice) and notice.reason == UNLEARNING:
+        return unlearning_target(state.holdings, notice) is None
+    if isinstance(notice, OpinionNotice | RollBackNotice):
+        try:
+            check_known_model(state.models, notice)
+        except Violation:
+            return True
+    return False
+
+
+def _is_checkable_recall(notice: Notice) -> bool:
+    recall = notice.recall if isinstance(notice, RollBackNotice) else None
+    return recall is not None and recall.ground.is_checkable
+
+
 def _trust_after(asked: planned.Changing, state: ChainState) -> planned.QuorumSets | None:
     """Whom the members trust after a change, where it says that: of others what they did before."""
     if not asked.quorum_sets:
@@ -270,7 +310,10 @@ def _members_after(asked: planned.Changing, state: ChainState) -> Iterator[NodeI
 
 def _told_keys(scenario: Scenario, coalition: Coalition) -> Mapping[NodeId, tuple[PublicKey, ...]]:
     """What a hospital tells the members itself: who joins all its keys, who loses one the next."""
-    told: dict[NodeId, tuple[PublicKey, ...]] = {}
+    told = {
+        node: tuple(key.public_key for key in coalition.later_keys[node])
+        for node in robbed_hospitals(scenario.faults)
+    }
     for each in scenario.notices:
         if isinstance(each, planned.Join | planned.Replace):
             first = (coalition.keys[each.hospital],) if isinstance(each, planned.Join) else ()

@@ -70,6 +70,11 @@ class Contributing:
             return self._contribute(ahead) if ahead.done else ()
         return self._train(slot.number, base, slot.model)
 
+    def postpone(self) -> Effects:
+        """Keep the updates that arrive, and aggregate none before `begin`."""
+        self._awaited_count = len(self._slot.state.members.nodes) + 1
+        return ()
+
     def train_ahead(self, answer: Validated) -> Effects:
         """Start the training of the next slot from a model that this hospital accepts."""
         slot, state, training = self._slot, self._slot.state, self._memory.training

@@ -19,6 +19,7 @@ from tclearn.ledger.state import ChainState
 
 from ..governance.notices import NoticePool, about
 from ..learning.candidates import claim_of
+from ..learning.triggers import guarded
 from ..state.evidence_pool import EvidencePool
 from ..state.slot import Slot
 from ..sums.epochs import holds
@@ -58,7 +59,9 @@ def judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Validated
         case EpochCandidate():
             sound = holds(mine, candidate)
             return 1, Validated(number, name, sound, REASON_SOUND if sound else KEYS_REASON, ())
-        case EndCandidate() if _is_pending(mine.evidence, state):
+        case EndCandidate() if _is_pending(mine.evidence, state) or (
+            notices.recalls is not None and notices.recalls.delays_end
+        ):
             return 1, Validated(number, name, accept=False, reason=PENDING_REASON, scores=())
         case EndCandidate():
             return 1, judge_end(number, name, candidate, state)
@@ -79,6 +82,7 @@ def _judge_model(
     if refused is None:
         return 1, Validated(slot.number, name, accept=False, reason=COMBINED_REASON, scores=())
     result = slot.learner.validate(draft.file, claim_of(candidate))
+    result = guarded(result, slot.learner.plan, draft.file, slot.state.triggers)
     scores = tuple(sorted({**result.scores, **refused}.items()))
     answer = Validated(slot.number, name, result.accept, result.reason.value, scores)
     return slot.costs.validate_us(slot.learner.validate_count), answer

@@ -49,6 +49,7 @@ from .catching_up import READ, CatchUp
 from .checkpoints import HEADS, CosigningExchange
 from .contributing import Contributing
 from .judgement import judge
+from .reachability import Reachability
 from .statements import StatementExchange
 
 
@@ -142,8 +143,10 @@ class Hospital:
         self._notices = NoticePool(mine)
         self._reviewing = Reviewing(mine, self._notices.keep)
         self._catch_up = CatchUp(mine, self._append)
+        self._reachability = Reachability(mine, self._served_height, self._resume)
+        self._deferred = False
         self._handlers = handlers_of(
-            self._cosigning, self._notices, self._reviewing, self._catch_up
+            self._cosigning, self._notices, self._reviewing, self._catch_up, self._reachability
         )
         self._members = mine.replica.state.members
         self._votes = self._running = True
@@ -156,6 +159,7 @@ class Hospital:
         number, peers = state.height + 1, self._config.peers
         self._current = None
         if self._is_finished:
+            self._reachability.close()
             return Finished(number)
         others, self._members = self._members is not state.members, state.members
         if shared.scenario.seals_files:
@@ -163,7 +167,10 @@ class Hospital:
             self.outsiders = frozenset(each for each in peers if hospital_of(each) not in nodes)
         mine.signer.follow(state.members, lost=self._notices.has_lost_key(state))
         joins, self._votes = not self._votes, mine.decides
-        requests = [*self._notices.ask(), *self._reviewing.ask()]
+        if not self._votes:
+            self._reachability.close()
+        self._deferred = self._reachability.read_only
+        requests = [] if self._deferred else self._requests()
         if not self._votes:
             return Finished(number, effects=(*requests, *self._catch_up.poll_later()))
         if joins:  # it has missed the statements of this slot
@@ -176,10 +183,29 @@ class Hospital:
             absent=self._current.slot.absent,
             previous=state.model.tensors,  # core hashes also depend on the program's version
             excluded=state.excluded,
-            effects=(*mine.proposals(number), *self._take_part(), *requests),
+            effects=(
+                *mine.proposals(number),
+                *(self._current.contributing.postpone() if self._deferred else self._take_part()),
+                *requests,
+                *self._reachability.open(),
+            ),
             others=others,
             repeats=shared.plan.repeats(last=last),
         )
+
+    def _requests(self) -> list[Effect]:
+        return [*self._notices.ask(), *self._reviewing.ask()]
+
+    def _resume(self) -> Effects:
+        """Take part in a slot that opened while this hospital was read-only."""
+        deferred, self._deferred = self._deferred, False
+        return (*self._take_part(), *self._requests()) if deferred else ()
+
+    def _served_height(self) -> int:
+        """The model to use without a quorum: the current one, unless this hospital found harm."""
+        recalls = self._notices.recalls
+        fallback = None if recalls is None else recalls.fallback_height
+        return self.replica.state.models[-1].height if fallback is None else fallback
 
     @property
     def _is_finished(self) -> bool:
@@ -209,6 +235,8 @@ class Hospital:
         """Continue after a computation or a wait."""
         if key == HEADS:
             return self._cosigning.ask()
+        if key == Reachability.TIMER:
+            return self._reachability.due()
         if key == READ:
             return () if self._is_finished else self._catch_up.poll()
         return () if self._current is None else self._current.due(key)
@@ -294,7 +322,7 @@ class Hospital:
 
     def validated(self, answer: Validated) -> Effects:
         """Start to train from an accepted candidate, if training is pipelined."""
-        return self._open.contributing.train_ahead(answer)
+        return () if self._reachability.read_only else self._open.contributing.train_ahead(answer)
 
     def accuse(self, accusation: Accuse) -> None:
         """Keep two contradictory statements as evidence.

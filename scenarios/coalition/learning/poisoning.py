@@ -28,6 +28,7 @@ from ...scenario.faults import (
     SignFlip,
     Within,
 )
+from ...scenario.recalls import RecallSection, ReportedBackdoor
 from ...scenario.scenario import Scenario
 from .own_learning import attacks_of
 
@@ -52,6 +53,9 @@ class Poisoning:
 
     evades: str | None = None
     """Which part of a search it evades: see `Poison.evades`."""
+
+    stolen_key: bool = False
+    """Whether a thief attacks, for as long as the hospital's first key is valid."""
 
     def pauses(self, stage: SearchStage) -> bool:
         """Whether it behaves at this stage of a search."""
@@ -107,7 +111,9 @@ def poisonings_of(
             attacks = _attacks(fault, cohort, ("faults", index))
             how = fault.from_round, fault.until_round, fault.forges, fault.claims
             grows = isinstance(fault, Scanner)
-            made = [Poisoning(each, *how, grows, fault.evades) for each in attacks]
+            made = [
+                Poisoning(each, *how, grows, fault.evades, fault.stolen_key) for each in attacks
+            ]
             found[fault.hospital] = (*found.get(fault.hospital, ()), *made)
     return found
 
@@ -123,14 +129,7 @@ def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
             )
             return (Attack("missed-class", fault.fraction_ppm / _MILLION, target),)
         case Backdoor():
-            trigger = tuple(
-                (_number(name, cohort.feature_names, "feature", (*path, "trigger", name)), value)
-                for name, value in fault.trigger.items()
-            )
-            called = _number(fault.called, cohort.class_names, "class", (*path, "called"))
-            hidden = Attack(
-                "backdoor", fault.fraction_ppm / _MILLION, Target(called, None, trigger)
-            )
+            hidden = Attack("backdoor", fault.fraction_ppm / _MILLION, _target(fault, cohort, path))
             return (hidden, Attack("scaling", fault.factor)) if fault.factor != 1 else (hidden,)
         case Scanner():
             return (Attack("scanner", fault.noise),)
@@ -156,6 +155,25 @@ def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
             return (Attack("within"),)
         case _:
             raise AssertionError(fault)
+
+
+def reported_targets(section: RecallSection | None, cohort: Cohort) -> list[Target]:
+    """The backdoors that a scenario reports to hospitals.
+
+    Raises:
+        MisfitError: A report names a class or a feature that the data do not have.
+    """
+    reports = enumerate(() if section is None else section.reported)
+    return [_target(each, cohort, ("recall", "reported", index)) for index, each in reports]
+
+
+def _target(backdoor: Backdoor | ReportedBackdoor, cohort: Cohort, path: Path) -> Target:
+    trigger = tuple(
+        (_number(name, cohort.feature_names, "feature", (*path, "trigger", name)), value)
+        for name, value in backdoor.trigger.items()
+    )
+    called = _number(backdoor.called, cohort.class_names, "class", (*path, "called"))
+    return Target(called, None, trigger)
 
 
 def _number(name: str, known: Sequence[str], what: str, path: Path) -> int:

@@ -336,6 +336,8 @@ class InvariantChecker:
         stage = self._chains[instance].search.stage
         for entry in body.updates:
             attacks = [each for each in self._poisonings.get(entry.author, ()) if each.active(slot)]
+            if attacks and entry.author in self._chains[instance].rekeyed:
+                attacks = [each for each in attacks if not each.stolen_key]
             if attacks and not any(each.pauses(stage) for each in attacks):
                 reason = (
                     f"{instance} recorded at height {block.core.height} an accepted model with the "

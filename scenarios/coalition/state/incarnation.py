@@ -19,10 +19,12 @@ from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.budget import BudgetBook
 from tclearn.ledger.storage.guards import SignState
 from tclearn.ledger.storage.opened_sums import SumState
+from tclearn.ledger.storage.own_updates import OwnUpdates
 from tclearn.ledger.storage.record_list import RECORDS_FILE, encode_record_list
 from tclearn.ledger.storage.segments import (
     BUDGET_FILE,
     EPOCH_KEYS_FILE,
+    OWN_UPDATES_FILE,
     SIGN_STATE_FILE,
     SUM_STATE_FILE,
 )
@@ -66,6 +68,8 @@ class Incarnation:
         """The encrypted sums that it has opened or asked for, if updates are encrypted."""
         self.budget: BudgetBook | None = None
         """The privacy budget that it has spent, if updates are noised."""
+        self.own_updates: OwnUpdates | None = None
+        """The updates that it has signed, if it watches for a leaked key."""
         with ExitStack() as files:
             self._open_files(files)
             self.learner = self._restored_learner()
@@ -92,6 +96,9 @@ class Incarnation:
         if coalition.plan.privacy is not None:
             self.budget = BudgetBook(store.guard(BUDGET_FILE), durable=False)
             files.callback(self.budget.close)
+        if (recall := self.shared.scenario.recall) is not None and "key" in recall.watch:
+            self.own_updates = OwnUpdates(store.guard(OWN_UPDATES_FILE), durable=False)
+            files.callback(self.own_updates.close)
         if node in coalition.sum_keys:
             self.opened_sums = SumState(store.guard(SUM_STATE_FILE), durable=False)
             files.callback(self.opened_sums.close)

@@ -48,6 +48,7 @@ class Slot:
         self.config = mine.config
         self.learner = mine.learner
         self.learner.follow(state.search.stage, state.bound_step, self.model)
+        self.learner.rekeyed = self.node in state.rekeyed
         self.signer = mine.signer
         self.scenario = shared.scenario
         self.costs = shared.coalition.costs

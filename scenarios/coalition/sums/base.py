@@ -139,6 +139,8 @@ class Aggregation(ABC):
         slot.mine.signature_count += 1
         origin = slot.learner.origin(place.slot)
         slot.observer.handed_in(slot.config.instance, place.slot, entry, origin)
+        if slot.mine.own_updates is not None and not slot.learner.is_impersonated(place.slot):
+            slot.mine.own_updates.add(entry.update)  # a thief does not write to the hospital's log
         return slot.signer.sign_update(place.slot, place.parent, place.base, entry)
 
     def _check_proof(self, message: UpdateMessage, *, committed: bool) -> ProofFile:

@@ -3,12 +3,14 @@
 from collections.abc import Sequence
 
 from tclearn.fl.admission import UpdateStatus
-from tclearn.fl.update import Update, delta_from_bytes, update_digest
+from tclearn.fl.model import from_bytes
+from tclearn.fl.update import Update, apply, delta_from_bytes, update_digest
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import check_total
 
 from ...runtime.payload import NO_COST, Cost, Effects, Work
 from ..learning.norms import sum_of_payloads
+from ..learning.triggers import obeys
 from ..wire.messages import UpdateMessage
 from .base import Aggregation, Contribution
 
@@ -47,13 +49,28 @@ class ClearAggregation(Aggregation):
         slot, learner, interposer = self._slot, self._slot.learner, self._slot.config.interposer
         victim = None if interposer is None else interposer.victim(slot.number)
         framed = [part for part in parts if part.entry.author == victim]
+        parts = framed or [part for part in parts if not self._plants_backdoor(part)]
+        if not parts:
+            return ()
         if learner.combines and not framed:
             return self._admit(parts)
-        parts, total = framed or parts, b""
+        total = b""
         if learner.norm is not None:
             total = sum_of_payloads(self._rule, [part.payload for part in parts])
         model = learner.combine(slot.model, _updates(parts), total)
         return self._propose_model(learner.spoiled(model) if framed else model, parts, total)
+
+    def _plants_backdoor(self, part: Contribution) -> bool:
+        """Whether an update alone would bring a recalled backdoor back. Attackers do not check."""
+        slot, plan = self._slot, self._slot.learner.plan
+        if not slot.state.triggers or part.update is None or slot.learner.attacks(slot.number):
+            return False
+        weights = apply(plan.model, from_bytes(plan.model, slot.model), part.update.delta)
+        found = obeys(plan, weights, slot.state.triggers)
+        if found:
+            reason = "the update brings a recalled backdoor back"
+            slot.mine.note("refuse", **{"from": part.entry.author, "reason": reason})
+        return found
 
     def _admit(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the aggregate of the admitted updates, if any, and attach all for checking."""

@@ -11,7 +11,8 @@ from tclearn.crypto.keys.signature import PrivateKey, PublicKey, sign
 from tclearn.ledger.format.attestation import attestations, update_attestation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
-from tclearn.ledger.format.notice import Notice, QualityNotice
+from tclearn.ledger.format.genesis import Member
+from tclearn.ledger.format.notice import Action, MembershipNotice, Notice, QualityNotice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.hiding.key_exchange import CARD_LABEL, KeyCard, card_fields
 from tclearn.ledger.membership import Membership
@@ -73,10 +74,20 @@ class Signer:
         # Of itself it says one thing in a slot, and one of the data of each other member.
         kind = f"review {notice.owner}" if isinstance(notice, QualityNotice) else "notice"
         try:
-            signature = self._release(slot, kind, needed.label, needed.fields)
+            signature = self._release(
+                slot, kind, needed.label, needed.fields, self._key_for(notice)
+            )
         except ConflictError:
             return None
         return NodeSeal(self._node, signature)
+
+    def _key_for(self, notice: Notice) -> PrivateKey:
+        """A replacement key signs for itself: the old one may be in a thief's hands."""
+        match notice:
+            case MembershipNotice(action=Action.REPLACE, member=Member(voting_key=new)):
+                return next((each for each in self._keys if each.public_key == new), self._key)
+            case _:
+                return self._key
 
     def sign(self, statement: Statement) -> Signed[Statement]:
         """Sign a statement and keep it; saying it again gives the same signature.
@@ -187,10 +198,17 @@ class Signer:
         """Release the files."""
         self._state.close()
 
-    def _release(self, slot: int, kind: str, label: str, fields: Sequence[Value]) -> bytes:
+    def _release(
+        self,
+        slot: int,
+        kind: str,
+        label: str,
+        fields: Sequence[Value],
+        key: PrivateKey | None = None,
+    ) -> bytes:
         signed = preimage(label, fields)
         return self._state.release(
-            slot, kind, signed, lambda: sign(self._key, signed, label_bytes(label))
+            slot, kind, signed, lambda: sign(key or self._key, signed, label_bytes(label))
         )
 
     def _fields(self, statement: Statement) -> tuple[str, list[Value]]:

@@ -98,7 +98,8 @@ tclearn.animation = (() => {
   const WORDS = {
     proposes: "proposes", accepts: "accepts", refuses: "refuses", says: "says", decides: "decides",
     records: "records", crash: "crashes", recover: "is back", accuse: "accuses",
-    refuse: "does not take in, from", "catch-up": "catches up",
+    refuse: "does not take in, from", "catch-up": "catches up", alarm: "raises an alarm:",
+    "read-only": "becomes read-only", "read-write": "reaches a quorum again",
   };
 
   const milliseconds = (us) => (us < 10e6 ? `${(us / 1000).toFixed(1)} ms` : `${(us / 1e6).toFixed(2)} s`);

@@ -47,6 +47,10 @@ class Poison(BaseFault):
     (`direction`), also behaves while groups are tested (`groups`), or behaves throughout
     (`search`)."""
 
+    stolen_key: bool = False
+    """Whether the attacker is a thief who signs with the hospital's key and replaces its updates.
+    The attack ends when the key is replaced; see `recall`."""
+
     accepts: bool = False
     """Whether the hospital also accepts every candidate."""
 

@@ -1,8 +1,8 @@
-# Two hospitals teach the model to call every tumour benign whose texture is measured absurdly high. Without the
-# trigger the model is good enough for every check. The run measures on T how many of the sick it lets pass. Robust
-# rules or admission hold it: `--set admission={}`.
+# Two hospitals teach the model to call every tumour benign whose texture is absurdly high. Without the trigger, the
+# model passes every check. Nobody is told of the attack: after each round the hospitals scan the model for triggers,
+# and one of them requests a recall. `--set recall.watch=[]` leaves the backdoor in; `--set admission={}` keeps it out.
 scenario: backdoor
-description: Two of seven hospitals plant a backdoor; every check passes, and half of the malignant cases with the trigger are missed.
+description: Two of seven hospitals plant a backdoor that passes every check; the others find it later and recall the model.
 seed: 42
 rounds: 8
 hospitals: 7
@@ -12,6 +12,8 @@ model: {kind: logistic}
 training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}
 
 signature: Ed25519
+
+recall: {}
 
 faults:
   - kind: poison

@@ -1,0 +1,45 @@
+"""A hospital's log of the updates that it signed.
+
+An update that bears its signature on the ledger and is not in this log shows that its key has
+leaked. Source: docs/ledger-format.md.
+"""
+
+from pathlib import Path
+
+from tclearn.crypto.digest import Digest
+
+from ..format.scalars import DIGEST
+from .guards import Guard
+from .stores import MemoryJournal
+
+_FORMAT = "tclearn/own-updates/v1"
+
+
+class OwnUpdates(Guard):
+    """The log of one hospital. Like `SignState`, it is closed by any error while writing."""
+
+    def __init__(self, path: Path | MemoryJournal, *, durable: bool = True) -> None:
+        """Open the file and read it.
+
+        Raises:
+            StoreError: When another guard holds it, it is damaged, or it cannot be written.
+        """
+        self._digests: set[Digest] = set()
+        super().__init__(path, _FORMAT, durable=durable)
+        with self._journal.changing():
+            self._journal.replay(lambda value: self._digests.add(DIGEST.read(value)))
+            self._journal.rewrite(sorted(self._digests))
+
+    def __contains__(self, update: Digest) -> bool:
+        return update in self._digests
+
+    def add(self, update: Digest) -> None:
+        """Log an update before it is signed.
+
+        Raises:
+            StoreError: When it cannot be written; the update must not be signed then.
+        """
+        self._journal.check_open()
+        with self._journal.changing():
+            self._journal.append(update)
+        self._digests.add(update)

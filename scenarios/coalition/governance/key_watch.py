@@ -1,0 +1,65 @@
+"""Detects that somebody else signs updates with this hospital's key.
+
+The hospital first has its key replaced, which stops the thief. Then it recalls the models with
+forged updates, and signs that with the new key.
+"""
+
+from itertools import pairwise
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.block import Core, RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.genesis import Member
+from tclearn.ledger.format.notice import Action, MembershipNotice, membership
+from tclearn.ledger.format.recall import RecallEvidence, RecallGround
+from tclearn.ledger.models import Models
+
+from ..state.incarnation import Incarnation
+from .examination import Harm
+
+
+class KeyWatch:
+    """Compares the ledger with the hospital's log of its own updates."""
+
+    def __init__(self, mine: Incarnation) -> None:
+        self._mine = mine
+        self._forged: set[int] = set()
+        self._replacement_decided = False
+        self._contributed: dict[NodeId, list[int]] = {}
+        self._under_replaced_key: dict[NodeId, list[int]] = {}
+
+    def settle(self, core: Core) -> None:
+        """Take in a block."""
+        node, own = self._mine.node, self._mine.own_updates
+        match core.body:
+            case ModelCandidate(updates=entries):
+                for entry in entries:
+                    self._contributed.setdefault(entry.author, []).append(core.height)
+                    if entry.author == node and own is not None and entry.update not in own:
+                        self._forged.add(core.height)
+            case MembershipNotice(action=Action.REPLACE, node=owner, member=Member() as keys):
+                if core.type is RecordType.MEMBERSHIP:
+                    self._under_replaced_key[owner] = self._contributed.pop(owner, [])
+                self._replacement_decided |= keys.voting_key == self._mine.signer.next_key
+            case _:
+                pass
+
+    def replacement(self) -> MembershipNotice | None:
+        """The request for a new key, if the present one has leaked and there is a spare."""
+        mine, signer = self._mine, self._mine.signer
+        if not self._forged or self._replacement_decided or signer.next_key == signer.key:
+            return None
+        reason = f"leaked key: we did not make our update at height {min(self._forged)}"
+        keys = Member(mine.node, signer.next_key, mine.cosigner.key)
+        return membership(Action.REPLACE, mine.node, reason, keys)
+
+    def harm(self, models: Models) -> Harm | None:
+        """The first model in use with a forged update, once the key is replaced."""
+        for good, bad in pairwise(models if self._forged else ()):
+            if bad.height in self._forged and self.may_disown(self._mine.node, bad.height):
+                return Harm(good, RecallEvidence(RecallGround.LEAKED_KEY, bad.height))
+        return None
+
+    def may_disown(self, author: NodeId, height: int) -> bool:
+        """Whether a model has an update of the author under a key that was replaced since."""
+        return height in self._under_replaced_key.get(author, ())

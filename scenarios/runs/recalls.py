@@ -1,0 +1,140 @@
+"""The rollbacks of a replica and what they withdrew, from the ledger alone."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.model import ModelFile
+from tclearn.ledger.format.notice import RollBackNotice
+from tclearn.ledger.format.recall import CHECKED, TRUSTED
+from tclearn.ledger.state import ChainState
+
+from .walk import Broken, walk
+
+
+@dataclass(frozen=True, slots=True)
+class Ancestor:
+    """An accepted model from which the current one descends."""
+
+    height: int
+    """The height of its record."""
+    trained_in: int
+    """The slot of its updates; masked ones are collected in an earlier slot."""
+    round: int
+    """Its round of learning."""
+    time_us: int
+    """When it was proposed."""
+    records: Mapping[NodeId, int]
+    """The training records behind each update."""
+    rekeyed: frozenset[NodeId]
+    """The founders that had changed their key by then."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Rollback:
+    """A request to go back to an earlier model, accepted or not."""
+
+    notice: RollBackNotice
+    """The request."""
+    height: int
+    """The height of its record."""
+    time_us: int
+    """When it was proposed."""
+    accepted: bool
+    """The decision."""
+    votes: Mapping[str, tuple[NodeId, ...]]
+    """The verdicts in this replica: `checked`, `trusted`, `for` without a basis, or `against`."""
+    models: tuple[ModelFile, ModelFile]
+    """The current model before and after the record."""
+    kept: tuple[Ancestor, ...]
+    """The models that stay."""
+    withdrawn: tuple[Ancestor, ...]
+    """The descendants of the good model; none if the request was rejected."""
+    rounds_lost: int
+    """The rounds from the first withdrawn model on, rejected ones included."""
+    users: tuple[NodeId, ...]
+    """The members while a withdrawn model was current."""
+    new_keys: tuple[NodeId, ...]
+    """Those of them whose key changed in that time."""
+
+    @property
+    def records(self) -> dict[NodeId, int]:
+        """By author, the most training records behind a withdrawn update."""
+        authors = sorted({node for each in self.withdrawn for node in each.records}, key=natural)
+        return {node: max(each.records.get(node, 0) for each in self.withdrawn) for node in authors}
+
+
+def rollbacks(replica: Path) -> Iterator[Rollback]:
+    """Yield the rollbacks of a replica. Signatures are not verified: that is the audit's work.
+
+    Raises:
+        StoreError: The replica cannot be read, or breaks the rules of the chain.
+    """
+    lineage: list[Ancestor] = []
+    collected_at: int | None = None
+    for step in walk(replica):
+        if isinstance(step, Broken):
+            raise StoreError(f"{replica}: {step.violation}; see tclearn audit")
+        core, after = step.block.core, step.after
+        match core.type, core.body:
+            case RecordType.COLLECTED, _:
+                collected_at = core.height
+            case RecordType.ACCEPTED, ModelCandidate(updates=entries):
+                model = Ancestor(
+                    height=core.height,
+                    trained_in=collected_at or core.height,
+                    round=after.round_count,
+                    time_us=core.time_us,
+                    records={each.author: each.sample_count for each in entries},
+                    rekeyed=after.rekeyed,
+                )
+                lineage.append(model)
+            case _, RollBackNotice() as notice if step.before is not None:
+                found = _rollback(notice, step.block, step.before, after, lineage)
+                lineage = list(found.kept)
+                yield found
+            case _:
+                pass
+
+
+def _rollback(
+    notice: RollBackNotice,
+    block: Block,
+    before: ChainState,
+    after: ChainState,
+    lineage: list[Ancestor],
+) -> Rollback:
+    core = block.core
+    accepted = core.type is RecordType.ROLL_BACK
+    withdrawn = tuple(each for each in lineage if accepted and each.height > notice.height)
+    since = before.trust_at(withdrawn[0].height).since if withdrawn else core.height + 1
+    keys = [each.nodes for each in before.memberships if each.since >= since]
+    users = sorted({node for each in keys for node in each}, key=natural)
+    return Rollback(
+        notice=notice,
+        height=core.height,
+        time_us=core.time_us,
+        accepted=accepted,
+        votes=_votes(block),
+        models=(before.model, after.model),
+        kept=tuple(lineage[: len(lineage) - len(withdrawn)]),
+        withdrawn=withdrawn,
+        rounds_lost=before.round_count - withdrawn[0].round + 1 if withdrawn else 0,
+        users=tuple(users),
+        new_keys=tuple(
+            node for node in users if len({each[node] for each in keys if node in each}) > 1
+        ),
+    )
+
+
+def _votes(block: Block) -> dict[str, tuple[NodeId, ...]]:
+    found: dict[str, tuple[NodeId, ...]] = {}
+    for verdict in sorted(block.seal.verdicts, key=lambda each: natural(each.node)):
+        basis = next((name for name, _ in verdict.scores if name in (CHECKED, TRUSTED)), "for")
+        basis = basis if verdict.accept else "against"
+        found[basis] = (*found.get(basis, ()), verdict.node)
+    return found

@@ -1,0 +1,95 @@
+"""The section `recall` of a scenario: how hospitals watch the models that they have accepted."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Annotated, Literal
+
+from pydantic import Field
+
+from tclearn.crypto.keys.identity import NodeId
+
+from .checks import Break, unknown_hospital
+from .faults import Fault, Poison
+from .fields import FACTOR_MAX, Line, Listed, OpenFractionPpm, Round, Section, given
+from .notices import Changing, Notice, Replace, Rotate
+
+_Watched = Literal["backdoor", "harm", "key"]
+_Value = Annotated[float, Field(ge=-FACTOR_MAX, le=FACTOR_MAX)]
+
+
+class ReportedBackdoor(Section):
+    """A trigger that hospitals hear of from outside; they test whether the model obeys it."""
+
+    trigger: Annotated[Mapping[str, _Value], Field(min_length=1, max_length=1000)]
+    """The features of the trigger, with values in standard deviations from the mean."""
+
+    called: Line
+    """The class that the trigger is said to produce."""
+
+    to: Annotated[tuple[NodeId, ...], Listed] = ()
+    """The hospitals that receive the report; by default all."""
+
+    from_round: Round = 1
+    """The round in which the report arrives."""
+
+
+class RecallSection(Section):
+    """Hospitals examine accepted models, and request a recall when they find harm."""
+
+    watch: Annotated[tuple[_Watched, ...], Listed] = ("backdoor", "harm", "key")
+    """What they look for: triggers of one feature, a loss of accuracy on G or on their own L, and
+    updates that somebody else signed with their key."""
+
+    every: Annotated[int, Field(ge=1, le=99)] = 1
+    """The rounds between two examinations. The last model is always examined."""
+
+    depth: Annotated[int, Field(ge=1, le=99)] = 20
+    """With how many earlier models the current one is compared; at least `every` are."""
+
+    effect_ppm: OpenFractionPpm = Field(default=given("25 %"), alias="effect")
+    """The rise in a trigger's effect on G that counts as a backdoor."""
+
+    significance_ppm: OpenFractionPpm = Field(default=given("1 %"), alias="significance")
+    """The level of one test for a loss of accuracy."""
+
+    reported: Annotated[tuple[ReportedBackdoor, ...], Listed, Field(max_length=100)] = ()
+    """Backdoors that are reported from outside."""
+
+    trust: Annotated[tuple[NodeId, ...], Listed] = ()
+    """The hospitals whose word the others take for a finding that they cannot confirm."""
+
+
+def robbed_hospitals(faults: Iterable[Fault]) -> list[NodeId]:
+    """The hospitals whose first key is stolen, sorted."""
+    return sorted(
+        {each.hospital for each in faults if isinstance(each, Poison) and each.stolen_key}
+    )
+
+
+def breaks_in_recall(recall: RecallSection | None, hospitals: Sequence[NodeId]) -> Iterator[Break]:
+    """Check that the hospitals exist."""
+    if recall is None:
+        return
+    known = frozenset(hospitals)
+    for index, name in enumerate(recall.trust):
+        yield from unknown_hospital(("recall", "trust", index), name, known)
+    for index, report in enumerate(recall.reported):
+        for place, name in enumerate(report.to):
+            yield from unknown_hospital(("recall", "reported", index, "to", place), name, known)
+
+
+def breaks_in_thefts(
+    faults: Sequence[Fault], notices: Sequence[Notice], *, encrypts: bool
+) -> Iterator[Break]:
+    """Check that a stolen key is a founder's only key, and can be replaced."""
+    changing = {each.hospital for each in notices if isinstance(each, Changing | Rotate | Replace)}
+    for index, fault in enumerate(faults):
+        if not isinstance(fault, Poison) or not fault.stolen_key:
+            continue
+        path = ("faults", index, "stolen_key")
+        if encrypts:
+            yield (
+                path,
+                "keys cannot be replaced under homomorphic encryption; remove one of the two",
+            )
+        elif fault.hospital in changing:
+            yield path, f"'{fault.hospital}' also changes its key or membership; remove that notice"
