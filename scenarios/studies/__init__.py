@@ -20,5 +20,6 @@ __all__ = [
     "stopping",
     "store",
     "task",
+    "unlearning",
     "work",
 ]
