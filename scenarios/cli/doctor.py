@@ -35,8 +35,8 @@ PARTS: Final[Mapping[str, str]] = MappingProxyType(
 """The optional parts of the program, and what they are for."""
 
 
-def examine() -> Output:
-    """Load every library once, and report what is missing or broken."""
+def examine(*, load: bool = True) -> Output:
+    """Report what is missing and, if every library is to be loaded, what is broken."""
     needed = _packages()
     optional = {part: _packages(part) for part in PARTS}
     everything = needed | {
@@ -44,12 +44,13 @@ def examine() -> Output:
     }
     signers = providers()
     signer, obstacle = _signer()
-    broken = _broken([name for name, state in everything.items() if state is not None])
+    broken = _broken([name for name, state in everything.items() if state]) if load else {}
     missing = sorted(name for name, state in needed.items() if state is None)
     healthy = signer is not None and not missing and not broken
     ml_kem = "liboqs" if signer is not None and liboqs_ml_kem() else "openssl"
     data = {
         "healthy": healthy,
+        "loaded": load,
         "python": platform.python_version(),
         "machine": platform.machine(),
         "packages": needed,
@@ -71,23 +72,25 @@ def examine() -> Output:
         parts += ["", f"install what is missing: {pip_install(*missing)}"]
     for part, packages in optional.items():
         if not packages.keys() <= needed.keys():
-            parts += ["", f"{part}, for {PARTS[part]}", _state(packages, broken)]
+            parts += ["", f"{part}, for {PARTS[part]}", _state(packages, broken, loaded=load)]
     for name, reason in broken.items():
         again = pip_install("--force-reinstall", name, *_BUILDS.get(name, ()))
         parts += ["", f"{name} cannot be loaded: {reason}", f"install it again: {again}"]
     chosen = f"runs are signed by {signer}; channels use the ML-KEM of {ml_kem}"
     parts += ["", *_providers(signers), "", obstacle or chosen, ""]
+    verdict = "ready" if load else "installed; only versions were read, loading was not tested"
     return Output(
-        [*parts, good("ready") if healthy else bad("not ready")], data, 0 if healthy else 2
+        [*parts, good(verdict) if healthy else bad("not ready")], data, 0 if healthy else 2
     )
 
 
-def _state(packages: Mapping[str, str | None], broken: Mapping[str, str]) -> Text:
+def _state(packages: Mapping[str, str | None], broken: Mapping[str, str], *, loaded: bool) -> Text:
     if None in packages.values():
         return unsure("  not installed"), f": {pip_install(*packages)}"
     if broken.keys() & packages.keys():
         return bad("  cannot be loaded")
-    return "  ready: " + ", ".join(f"{name} {version}" for name, version in packages.items())
+    versions = ", ".join(f"{name} {version}" for name, version in packages.items())
+    return f"  {'ready' if loaded else 'installed'}: {versions}"
 
 
 def _described(provider: ProviderStatus) -> dict[str, object]:

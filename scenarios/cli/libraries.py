@@ -4,11 +4,13 @@ That is a fault of the installation, not of the program and not of a ledger. Use
 library alone.
 """
 
+import gc
 import json
 import subprocess
 import sys
 import traceback
 from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
 from types import MappingProxyType
 from typing import Final
@@ -48,6 +50,8 @@ looks after it."""
 REASON_MAX: Final = 200
 """Characters of a library's own words that are shown."""
 
+_WITH_TORCH: Final = frozenset({"torch", "onnx", "onnxscript"})
+"""About half of the loading time. More processes would load shared dependencies repeatedly."""
 
 _MARK: Final = "tclearn: "
 """Stands before our lines; libraries print what they like."""
@@ -74,7 +78,18 @@ def unloadable(error: BaseException) -> str | None:
 
 
 def failures(modules: Sequence[str]) -> dict[str, str]:
-    """Load modules in a process of their own; why some cannot be, by name."""
+    """Load modules in two parallel processes; return the reason for each that fails."""
+    groups = (
+        [name for name in modules if name in _WITH_TORCH],
+        [name for name in modules if name not in _WITH_TORCH],
+    )
+    with ThreadPoolExecutor() as pool:
+        first, second = pool.map(_failures, groups)
+    return dict(sorted((first | second).items()))
+
+
+def _failures(modules: Sequence[str]) -> dict[str, str]:
+    """Load modules in a child process, and the remaining ones in a new child if it crashes."""
     found: dict[str, str] = {}
     left = list(modules)
     while left:
@@ -108,4 +123,6 @@ def _load(names: Sequence[str]) -> None:
 
 
 if __name__ == "__main__":
+    gc.disable()
     _load(sys.argv[1:])
+    gc.freeze()  # skips the collection at exit

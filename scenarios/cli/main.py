@@ -15,6 +15,7 @@ from io import TextIOWrapper
 from types import FrameType
 from typing import Never, TextIO
 
+from ..system.collector import collect_rarely
 from ..system.signals import SIGNALS, say
 
 USAGE_STATUS = 2
@@ -26,6 +27,7 @@ FAULT_STATUS = 70
 def main() -> Never:
     """Run the command line and exit."""
     _handle(_end)
+    collect_rarely()
     _silence_libraries()
     try:
         _open_standard_streams()
@@ -46,15 +48,15 @@ def run() -> None:
     from tclearn.ledger.errors import LedgerError
 
     from ..errors import LeftOutWarning, ScenarioError, SimulationError
-    from .app import app
     from .output import OutputError, ReaderGone
+    from .startup import app_for
 
     ours = (ConsensusError, CryptoError, FlError, LedgerError, ScenarioError, SimulationError)
     try:
         with warnings.catch_warnings():
             warnings.filterwarnings("default", category=LeftOutWarning)
             warnings.showwarning = _tell
-            app(prog_name="tclearn")
+            app_for(sys.argv[1:])(prog_name="tclearn")
     except ReaderGone:
         _drop_output()
         sys.exit(128 + signal.SIGPIPE)

@@ -13,6 +13,7 @@ from concurrent.futures import Future, ProcessPoolExecutor
 from typing import Final, ParamSpec, TypeVar
 
 from ..scenario.permission import allow_code, code_is_allowed
+from .collector import collect_rarely
 
 WORKERS_MAX: Final = 1024
 """The most worker processes."""
@@ -63,6 +64,7 @@ def usable_cpus() -> int:
 
 def _initialise(code_allowed: bool) -> None:
     allow_code(code_allowed)
+    collect_rarely()
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     for library in ("OMP", "MKL", "OPENBLAS"):

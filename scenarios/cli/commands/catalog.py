@@ -18,7 +18,6 @@ from ...scenario.shipped import (
     is_shipped,
 )
 from ...text.parts import Facts, Output, Part, Table, Text, Verbatim, bold
-from ..bar import progress_bar
 from ..command import command
 from ..groups import SCENARIO_GROUPS, STUDY_GROUPS, USES
 from ..options import SetOption, complete_scenarios, complete_studies
@@ -145,16 +144,23 @@ def schema(
     return Output([Verbatim((STUDY_SCHEMA if study else SCENARIO_SCHEMA).read_text("utf-8"))])
 
 
-@command(commands, "doctor")
-def doctor() -> Output:
+@command(commands, "doctor", "doctor --quick")
+def doctor(
+    quick: Annotated[
+        bool, typer.Option("--quick", help="Read versions only; do not load the libraries.")
+    ] = False,
+) -> Output:
     """Check the installation, and say how to get missing parts.
 
     Every library is loaded once, which takes seconds.
 
     Exit status: 0 ready, 2 something is missing or cannot be loaded.
     """
+    from ..bar import progress_bar
     from ..doctor import examine
 
+    if quick:
+        return examine(load=False)
     with progress_bar() as bar:
         bar.step("loading every library once")
         return examine()

@@ -1,0 +1,47 @@
+"""The program's own options and help, without its commands."""
+
+from typing import Annotated
+
+import typer
+
+from .command import Commands, epilog
+
+
+def empty_app() -> typer.Typer:
+    """Return the program without commands."""
+    return typer.Typer(
+        name="tclearn",
+        help="Simulate hospitals that train a model under Byzantine agreement,"
+        " and audit their ledger.",
+        epilog=epilog(
+            "run quickstart", "audit runs/quickstart", "run quickstart --set rounds=20 --json"
+        )
+        + "\n\nExit status: 0 as expected or valid, 1 not as expected or invalid,"
+        " 2 usage or I/O error, 3 undecided or incomplete, 70 internal error,"
+        " 128 + n stopped by signal n.",
+        callback=_options,
+        cls=Commands,
+        no_args_is_help=True,
+        pretty_exceptions_enable=False,
+        rich_markup_mode=None,
+        context_settings={"help_option_names": ["-h", "--help"]},
+    )
+
+
+def _print_version(wanted: bool) -> None:
+    if wanted:
+        from tclearn.version import __version__
+
+        typer.echo(f"tclearn {__version__}")
+        raise typer.Exit
+
+
+def _options(
+    version: Annotated[
+        bool,
+        typer.Option(
+            "--version", callback=_print_version, is_eager=True, help="Print the version."
+        ),
+    ] = False,
+) -> None:
+    """Read the options of the program itself."""

@@ -1,0 +1,30 @@
+"""A shortcut for frequent commands, because typer prepares every option of every command."""
+
+from collections.abc import Mapping, Sequence
+from importlib import import_module
+from typing import Final
+
+import typer
+
+from .root import empty_app
+
+SHORTCUTS: Final[Mapping[str, str]] = {
+    "list": "catalog",
+    "show": "catalog",
+    "schema": "catalog",
+    "doctor": "catalog",
+    "run": "runs",
+    "audit": "audit",
+}
+"""The module in `commands` of each frequent command."""
+
+
+def app_for(arguments: Sequence[str]) -> typer.Typer:
+    """Return a program that treats these arguments as the whole program does."""
+    if arguments and arguments[0] in SHORTCUTS:
+        part = empty_app()
+        part.add_typer(import_module(f".commands.{SHORTCUTS[arguments[0]]}", __package__).commands)
+        return part
+    from .app import app
+
+    return app

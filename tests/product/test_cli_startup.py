@@ -1,0 +1,41 @@
+"""The shortcuts at start-up change nothing but the time."""
+
+import subprocess
+import sys
+
+import pytest
+from typer.testing import CliRunner
+
+from tclearn.scenarios.cli.app import app
+from tclearn.scenarios.cli.startup import SHORTCUTS, app_for
+from tclearn.scenarios.system.collector import THRESHOLDS
+from tests.product.program import called, one_object
+
+
+@pytest.mark.parametrize("name", SHORTCUTS)
+def test_a_shortcut_answers_as_the_whole_program_does(name):
+    for words in ([name, "-h"], [name, "--unknown"]):
+        part, whole = (CliRunner().invoke(each, words) for each in (app_for(words), app))
+        assert app_for(words) is not app
+        assert (part.exit_code, part.output) == (whole.exit_code, whole.output)
+
+
+def test_the_command_configures_the_collector_and_the_import_does_not():
+    code = """
+import atexit, gc, sys
+before = gc.get_threshold(), gc.get_freeze_count()
+import tclearn.scenarios.cli.app
+assert (gc.get_threshold(), gc.get_freeze_count()) == before
+atexit.register(lambda: print(gc.get_threshold()[0], gc.get_freeze_count() > before[1]))
+tclearn.main()
+"""
+    output = subprocess.check_output([sys.executable, "-c", code, "--version"], text=True)
+    assert output.splitlines()[-1] == f"{THRESHOLDS[0]} True"
+
+
+def test_the_quick_doctor_loads_no_library_and_says_so(tmp_path, monkeypatch):
+    (tmp_path / "simpy.py").write_text("raise ImportError('broken')")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    status, text, _ = called("doctor", "--quick")
+    assert (status, "ready" in text, "loading was not tested" in text) == (0, False, True)
+    assert one_object(called("doctor", "--quick", "--json")[1])["loaded"] is False
