@@ -45,8 +45,8 @@ from tclearn.fl.validate import evaluate
 SIZES: Final = ((16, 5, 80_000), (64, 21, 80_000))
 """Hospitals, of which may be faulty, and parameters."""
 
-Row = tuple[str, str, str]
-"""What was measured, what was found, what was wished for."""
+Row = tuple[str, str]
+"""What was measured, and the result."""
 
 
 def least(function: Callable[[], object], times: int = 3) -> float:
@@ -75,21 +75,18 @@ class Compared(NamedTuple):
 
     ours: Callable[[torch.Tensor, int], torch.Tensor]
     theirs: Callable[[Any, int], Any]
-    wished: str
-    """Our time, as a part of theirs."""
 
 
 COMPARED: Final[Mapping[str, Compared]] = {
-    "median": Compared(lambda x, _: rules.median(x), lambda peer, _: peer.Median(), "1/3"),
-    "trimmed mean": Compared(rules.trimmed_mean, lambda peer, f: peer.TrMean(f), "1/3"),
-    "Krum": Compared(rules.krum, lambda peer, f: peer.Krum(f), "1/3"),
+    "median": Compared(lambda x, _: rules.median(x), lambda peer, _: peer.Median()),
+    "trimmed mean": Compared(rules.trimmed_mean, lambda peer, f: peer.TrMean(f)),
+    "Krum": Compared(rules.krum, lambda peer, f: peer.Krum(f)),
     "geometric median": Compared(
         lambda x, _: rules.geometric_median(x),
         lambda peer, _: peer.GeometricMedian(nu=1e-6, T=8),
-        "1",
     ),
     "nearest-neighbour mixing": Compared(
-        rules.nearest_neighbour_mixing, lambda peer, f: peer.NNM(f), "1/20"
+        rules.nearest_neighbour_mixing, lambda peer, f: peer.NNM(f)
     ),
 }
 
@@ -100,10 +97,12 @@ def aggregation(folder: Path | None) -> Iterator[Row]:
     for count, f, length in SIZES:
         x = torch.randn((count, length), generator=torch.Generator().manual_seed(count))
         for name, rule in COMPARED.items():
-            found = f"{least(partial(rule.ours, x, f)):.1f} ms"
+            ours = least(partial(rule.ours, x, f))
+            found = f"{ours:.1f} ms"
             if byzfl is not None:
-                found += f"; ByzFL {least(partial(rule.theirs(byzfl, f), x), 2):.1f} ms"
-            yield f"{name}, {count} x {length:,}", found, f"{rule.wished} of ByzFL's"
+                theirs = least(partial(rule.theirs(byzfl, f), x))
+                found += f", {ours / theirs:.2f} of ByzFL's {theirs:.1f} ms"
+            yield f"{name}, {count} x {length:,}", found
 
 
 def averaged(
@@ -122,17 +121,17 @@ def averaged(
 def training(images: Path | None) -> Iterator[Row]:
     """Local training, whole experiments without messages."""
     spec, how = ModelSpec("mlp", 30, 2, (16,)), TrainingSpec(5, 16, 0.1)
-    for count, wished in ((5, "2 ms"), (60, "8 ms")):
+    for count in (5, 60):
         made = split(breast_cancer(), 5, Iid(), global_ppm=200_000, local_ppm=250_000, seed=1)
         slices = slices_of(spec, [made.shares[number % 5].train for number in range(count)])
         base = flatten(initial_weights(spec, 1)).expand(count, -1)
         keys = np.arange(count, dtype=np.uint64)
         spent = least(partial(train_slices, spec, base, slices, keys, how), 9)
-        yield f"{count} hospitals train an mlp, 25 steps each", f"{spent:.1f} ms", wished
+        yield f"{count} hospitals train an mlp, 25 steps each", f"{spent:.1f} ms"
     paper = ModelSpec("mlp", 784, 4, (128, 64), "he")
     made = split(zkfl_pq(), 5, Iid(), global_ppm=50_000, local_ppm=50_000, seed=1)
     spent = least(partial(averaged, paper, made, TrainingSpec(3, 32, 0.01), 10, 1), 2)
-    yield "ten rounds of ZKFL-PQ, 108,996 parameters", f"{spent / 1e3:.2f} s", "0.5 s"
+    yield "ten rounds of ZKFL-PQ, 108,996 parameters", f"{spent / 1e3:.2f} s"
     if images is not None:
         data = read_npz(images)
         shape, classes = data.image_shape, len(data.class_names)
@@ -140,7 +139,7 @@ def training(images: Path | None) -> Iterator[Row]:
         layers = partial(convolutions, shape, (8, 16), classes)
         cnn = spec_of_net(net_of("cnn", layers, shape, classes))
         spent = least(partial(averaged, cnn, made, TrainingSpec(1, 32, 0.05), 10, 1), 1)
-        yield f"ten rounds of five hospitals, cnn, {data.name}", f"{spent / 1e3:.1f} s", "4 s"
+        yield f"ten rounds of five hospitals, cnn, {data.name}", f"{spent / 1e3:.1f} s"
 
 
 def area(spec: ModelSpec, model: torch.Tensor, samples: Samples) -> float:
@@ -162,7 +161,7 @@ def of_images(images: Path) -> Iterator[Row]:
     all_data = train_slices(cnn, start, pooled, key, replace(how, epochs=10))[0]
     apart = area(cnn, averaged(cnn, made, how, 10, 1), made.test_set)
     apart -= area(cnn, all_data, made.test_set)
-    yield f"the same of areas under the ROC, cnn, {data.name}", f"{apart:+.3f}", "within 0.02"
+    yield f"the same of areas under the ROC, cnn, {data.name}", f"{apart:+.3f}"
 
 
 def nearness(images: Path | None, seeds: int = 20) -> Iterator[Row]:
@@ -177,7 +176,7 @@ def nearness(images: Path | None, seeds: int = 20) -> Iterator[Row]:
         alone = baselines(spec, initial_weights(spec, seed), made, how, 20, "accuracy")
         apart.append(evaluate(spec, model, made.test_set, "accuracy") - alone["pooled"])
     found = f"{np.mean(apart) / 1e4:+.1f} points"
-    yield f"FedAvg minus pooled on T, {seeds} seeds", found, "within 2 points"
+    yield f"FedAvg minus pooled on T, {seeds} seeds", found
     if images is not None:
         yield from of_images(images)
 
@@ -191,7 +190,7 @@ def made_up() -> Iterator[Row]:
         for number, scanner in enumerate(SCANNERS.values()):
             lesion_odds(data.measurements[data.sites == number], scanner)
 
-    yield "a made-up image with its odds", f"{least(both) / count:.2f} ms", "0.3 ms"
+    yield "a made-up image with its odds", f"{least(both) / count:.2f} ms"
 
 
 def main() -> None:
@@ -208,7 +207,7 @@ def main() -> None:
         "nearness": partial(nearness, given.images),
         "made-up": made_up,
     }
-    print("| | found | wished for |\n|---|---|---|")
+    print("| work | result |\n|---|---|")
     for name, part in parts.items():
         if given.only in (None, name):
             for row in part():
