@@ -58,7 +58,7 @@ def conclude(
     author_count = 0 if last is None else len(last.authors)
     model = replica.model
     sent = _sent_counts(hosts, monitor)
-    loss = privacy_loss(scenario, coalition.plan.privacy, coalition.cohort, sent)
+    loss = privacy_loss(scenario, coalition.plan.privacy, coalition.cohort, sent, coalition.data)
     return Outcome(
         scenario.name,
         scenario.seed,

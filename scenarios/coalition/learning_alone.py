@@ -248,7 +248,7 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
     last = next((row for row in reversed(rounds) if row.type is RecordType.ACCEPTED), None)
     first, plan = coalition.first_model, coalition.plan
     first_score, first_loss = first.claim.global_score_ppm, plan.global_loss(first.file)
-    loss = privacy_loss(scenario, plan.privacy, coalition.cohort, run.sent)
+    loss = privacy_loss(scenario, plan.privacy, coalition.cohort, run.sent, coalition.data)
     return Outcome(
         scenario=scenario.name,
         seed=scenario.seed,

@@ -24,8 +24,8 @@ from tests.product.program import (
     tclearn,
 )
 
-LONG = {"zkfl-pq"}
-"""Scenarios of a quarter of a minute of processor time: the campaign runs them."""
+LONG = {"ten-years", "zkfl-pq"}
+"""Scenarios of a quarter of a minute of processor time or more: the campaign runs them."""
 
 NAMES = [entry.name for entry in library() if CAMPAIGN or entry.name not in LONG]
 

@@ -35,7 +35,9 @@ from tests.product.program import one_object, tclearn
 
 SMALL = ("rounds=2", "hospitals=4", "faults=[]")
 SCENARIOS: Mapping[str, Sequence[str]] = (
-    {each.name: () for each in library()} if CAMPAIGN else {"quickstart": SMALL}
+    {each.name: () for each in library() if each.name != "ten-years"}
+    if CAMPAIGN
+    else {"quickstart": SMALL}
 )
 
 

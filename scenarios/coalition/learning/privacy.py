@@ -19,6 +19,7 @@ from ...scenario.learning_sections import PrivacySection
 from ...scenario.notices import Leave
 from ...scenario.scenario import Scenario
 from ...text.words import plural
+from .committed_data import CommittedData
 from .norms import Norm
 
 
@@ -121,15 +122,23 @@ def _check_signal(section: PrivacySection, found: Privacy, parameters: int, coho
 
 
 def privacy_loss(
-    scenario: Scenario, privacy: Privacy | None, cohort: Cohort, sent: Mapping[str, int]
+    scenario: Scenario,
+    privacy: Privacy | None,
+    cohort: Cohort,
+    sent: Mapping[str, int],
+    data: CommittedData | None = None,
 ) -> PrivacyLoss | None:
     """The privacy loss of a run in which each hospital sent so many updates; None without noise."""
     if privacy is None:
         return None
     noise, sampling, delta = privacy.noise, privacy.sampling, privacy.delta
     steps = {hospital: count * privacy.steps for hospital, count in sorted(sent.items()) if count}
-    shares = zip(scenario.hospitals, cohort.shares, strict=True)
-    rows = {hospital: _row_counts(share.train) for hospital, share in shares if hospital in steps}
+    trained = [share.train for share in cohort.shares]
+    if data is not None:  # the loss of a patient remains after a withdrawal
+        blocks = data.timeline.available(scenario.rounds)
+        trained = [each.at(blocks, 0) for each in data.timeline.train]
+    sets = zip(scenario.hospitals, trained, strict=True)
+    rows = {hospital: _row_counts(samples) for hospital, samples in sets if hospital in steps}
     rows_max, of_patient = max(map(max, rows.values()), default=1), None
     if privacy.level == "record" and rows_max > 1:
         of_patient = group_epsilon(noise, sampling, max(steps.values()), delta, rows_max)
