@@ -1,4 +1,4 @@
-"""Errors of local misuse. Bad remote input is an output (`Reject`, `Accuse`), no exception."""
+"""Errors of local misuse. Bad remote input is an output (`Reject`, `Accuse`), not an error."""
 
 from tclearn.errors import Error
 

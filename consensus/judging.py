@@ -1,20 +1,19 @@
-"""From a candidate to the values that may be decided: one proposal, verdicts, deadlines.
+"""Turns a proposal, verdicts and deadlines into the values that may be decided.
 
-Validation is subjective: each hospital has its own data. Agreement is not. So what is agreed on is
-an *outcome*, and an outcome is valid objectively: *accepted* needs verdicts that contain a quorum
-of this node's quorum set, *rejected* needs verdicts that block it, and *absent* needs a deadline.
-The leader of a slot proposes a candidate; every node validates it and states a verdict; once the
-verdicts held justify an outcome, the agreement inside is told so. How one justified value is
-chosen is the agreement's business.
+Validation is subjective, because each hospital has its own data. Nodes therefore agree on an
+*outcome*, whose validity is objective: *accepted* needs verdicts that contain a quorum of this
+node's quorum set, *rejected* needs verdicts that block it, and *absent* needs a deadline. The
+leader proposes a candidate, and every node validates it and sends a verdict. Once the verdicts
+justify an outcome, the inner agreement is notified. The agreement chooses among the justified
+values.
 
-An agreement ends only if its nodes come to justify the same values; nodes that each wait for
-another value wait for ever. So a node judges the first proposal of a slot and counts verdicts on
-all: a leader of two faces is accused, and both faces may be decided. If a slot is still open when
-the wait for verdicts is over, a node says its verdict again, with the verdicts and proposals that
-justify its values. Then what justifies a value for one correct node justifies it for all, whomever
-the faulty ones spoke to. Only of a leader that signs more than `FACES_MAX` proposals each node may
-count other ones; that no candidate came is justified for all even then, and the agreements resort
-to it.
+An agreement terminates only if its nodes eventually justify the same values. A node therefore
+validates the first proposal of a slot, but counts verdicts on all: an equivocating leader is
+accused, and either proposal may be decided. If the slot is still open when the wait for verdicts
+ends, a node resends its verdict with the verdicts and proposals that justify its values. A value
+justified at one correct node is then justified at all, whatever the faulty nodes sent. If a leader
+signs more than `FACES_MAX` proposals, nodes may count different ones. *Absent* is justified at all
+nodes even then, and the agreements fall back on it.
 
 Source: Macq 2021, figure 1; Mazières 2015, section 4.
 """

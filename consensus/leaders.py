@@ -1,4 +1,4 @@
-"""Whose turn it is to lead: a slot, or a view in it."""
+"""The rotation of leaders over slots and views."""
 
 from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache

@@ -1,11 +1,11 @@
-"""What a consensus node takes in and what it gives out.
+"""The inputs and outputs of a consensus node.
 
 Outputs are carried out by the shell in the order given (`Record` before `Broadcast`).
 
-A node is built of two machines. An `Agreement` (`majority`, `authority`, `scp`, `pbft`) decides on
-opaque values and is told by `Justified` which of them may be decided; a
-`consensus.judging.JudgingNode` around it takes the candidate, the verdicts and the deadlines in and
-tells it that. Candidates and validations never reach the agreement.
+A node consists of two machines. An `Agreement` (`majority`, `authority`, `scp`, `pbft`) decides on
+opaque values, and learns from `Justified` which of them may be decided. A
+`consensus.judging.JudgingNode` around it derives these inputs from the candidate, the verdicts and
+the deadlines. Candidates and validations never reach the agreement.
 """
 
 from collections.abc import Hashable

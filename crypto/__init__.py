@@ -1,4 +1,4 @@
-"""Functions over bytes: encoding, digests, signatures. Each heavy library stands in one module."""
+"""Functions over bytes: encoding, digests, signatures. Each heavy library has one importer."""
 
 if __name__ == "crypto":
     from tclearn.old_names import find_again

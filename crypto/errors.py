@@ -1,4 +1,4 @@
-"""What can go wrong in ``crypto``: one family, sorted by what was wrong.
+"""The exceptions of ``crypto``: one family, by cause.
 
 Every exception keeps the default ``__init__``, so that simpy can raise it again by its arguments.
 No message shows a secret.

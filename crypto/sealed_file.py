@@ -1,7 +1,7 @@
-"""Files that only those read who have the key of the store.
+"""Files encrypted under the key of a store.
 
-Each is sealed under a key of its own, which follows from the store's key and from the digest of the
-content: the same content gives the same file, and no key seals two.
+Each file has its own key, derived from the store's key and the digest of the content. Equal content
+gives equal files, and no key encrypts two different contents.
 
 Source: RFC 8439 for the cipher; RFC 5869 for HKDF-Expand.
 """

@@ -1,4 +1,4 @@
-"""Privacy losses by Google's accountant: how much noise a promise takes, and what was spent.
+"""Privacy accounting by Google's library: the noise for a target epsilon, and the loss spent.
 
 The only importer of dp-accounting. Epsilon is what the privacy loss distribution of sampled
 Gaussian noise gives (Koskela, Jälkö and Honkela, "Computing tight differential privacy guarantees

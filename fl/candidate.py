@@ -1,7 +1,7 @@
-"""The candidate: the model put to the vote in a round, and what its author claims of it.
+"""The candidate: the model proposed in a round, with its author's claims.
 
-Which updates it combines, and on what base, is the ledger's to record; the file itself lives beside
-the chain under its digest. Source: Macq 2021 (DOI 10.34297/AJBSR.2021.13.001858).
+The ledger records its updates and its base. The file is stored next to the chain, under its digest.
+Source: Macq 2021 (DOI 10.34297/AJBSR.2021.13.001858).
 """
 
 from dataclasses import dataclass, field

@@ -1,9 +1,9 @@
-"""Patients whom no few hospitals can have had told wrong: what proofs of norms buy.
+"""Certified robustness from norm proofs: predictions that f hospitals cannot have changed.
 
-Where the updates of a round were proven to be no longer than a bound and weigh the same, the mean
-of n of them moves by at most 2 f bound / n, whichever f of them were anything else. A patient whose
-margin is larger than what such a move can change is told the same by all these models. Of linear
-models only, and of the last round only: what earlier rounds had done to the base is not undone.
+If the n updates of a round have equal weights and a proven norm bound, replacing any f of them
+moves the mean by at most 2 f bound / n. A patient whose margin exceeds the effect of such a move
+gets the same class from all these models. This covers only linear models and the last round, not
+the effect of earlier rounds on the base.
 """
 
 import math

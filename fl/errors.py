@@ -1,7 +1,7 @@
-"""The errors of this package, sorted by whose fault they are.
+"""The exceptions of this package, by cause.
 
-What another hospital sends and validation refuses is an output (`fl.validate.Reason`), not an
-exception. These are raised when a caller of this package holds something it cannot go on with.
+They report unusable input from the caller. A candidate from another hospital that fails validation
+is an output (`fl.validate.Reason`), not an exception.
 """
 
 from tclearn.errors import Error

@@ -1,8 +1,8 @@
-"""What candidates were like of late: how much worse, and how far away, is usual.
+"""Thresholds learned from recent candidates: their usual loss and step length.
 
-Refusing a loss that is larger than all of the last m makes one false alarm in m + 1, whatever the
-losses are distributed like, as long as the order of them tells nothing (conformal prediction: Vovk,
-Gammerman and Shafer, "Algorithmic learning in a random world", 2005).
+Rejecting a loss above all of the last m gives one false positive in m + 1, for any distribution of
+exchangeable losses (conformal prediction: Vovk, Gammerman and Shafer, "Algorithmic learning in a
+random world", 2005).
 """
 
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""What an update in clear gives away of the patients behind it.
+"""Gradient inversion: reconstructs patients from a plaintext update.
 
 The first layer is dense. Its weights change by a sum over patients of error times features, its
 biases by the sum of the errors: their quotient, unit by unit, is a mean of patients, and of a

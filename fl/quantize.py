@@ -1,4 +1,4 @@
-"""Updates as integers: clipped to a norm, scaled, rounded, and the way back.
+"""Quantises updates to integers by clipping, scaling and rounding, and converts them back.
 
 A `Quantizer` maps a vector u of real numbers to integers g of norm B at most, *always*: what a
 norm proof with the bound B is about. With s the scale, in units of the integers per unit of u, and

@@ -1,7 +1,7 @@
-"""The rules of a seal: every signature in it, and whether those who signed could decide.
+"""The rules of a seal: its signatures must verify, and its signers must be able to decide.
 
-Who appends a block, who judges evidence and who audits a ledger ask the same rules. A certificate
-is a quorum by the greatest fixpoint over the members' quorum sets, never a count.
+Appending, judging evidence and auditing use the same rules. A certificate is a quorum by the
+greatest fixpoint over the members' quorum sets, never a count.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

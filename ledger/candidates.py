@@ -1,4 +1,4 @@
-"""What a slot may decide: which candidates fit a chain, whoever votes for them."""
+"""The rules for candidates: which fit a chain, regardless of votes."""
 
 from tclearn.crypto.keys.identity import NodeId
 

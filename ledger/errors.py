@@ -1,4 +1,4 @@
-"""Errors of the ledger, by whose fault they are: what was stored, or how the store is used."""
+"""The exceptions of the ledger, by cause: invalid stored data, or misuse of a store."""
 
 from tclearn.errors import Error
 

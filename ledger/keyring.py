@@ -1,13 +1,12 @@
-"""Whose keys count along a replica.
+"""Tracks the trusted keys along a replica.
 
-Whoever keeps a replica can write into it what it likes: that another hospital has a new key, or
-that somebody is a member. So the keys are those of the genesis, and from there on those that a
-quorum of the members before has put in their place. As in The Update Framework, nothing that is not
-verified enters what is trusted.
+The owner of a replica can write anything into it, including false keys and members. Trusted keys
+are therefore those of the genesis, and replacements that a quorum of the previous members has
+signed. As in The Update Framework, only verified data become trusted.
 
-A vote covers the core hash of its block, and so every block before it. A replica speaks for its
-chain if a quorum has signed its last block. What else is wrong with it (other signatures, heads of
-its log, files beside it) does not matter for that.
+A vote covers the core hash of its block, and thus all earlier blocks. A replica represents its
+chain if a quorum has signed its last block, regardless of faults in other signatures, checkpoints
+or files.
 """
 
 from collections.abc import Iterable, Iterator, Mapping

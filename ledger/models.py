@@ -1,4 +1,4 @@
-"""The models of a chain: which is in force, and which one may be put back.
+"""The models of a chain: the current one, and the possible targets of a rollback.
 
 A model that was accepted and is found bad later is withdrawn by a record of type ``roll-back``, and
 with it all that were trained from it. Nothing is removed: the ledger only grows.

@@ -1,4 +1,4 @@
-"""What a chain holds against its members: refused models, quarantines and convictions."""
+"""The standing of members on a chain: rejected models, quarantines and convictions."""
 
 from collections.abc import Callable, Iterable, Mapping, Set
 from dataclasses import dataclass

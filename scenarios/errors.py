@@ -1,4 +1,4 @@
-"""What can go wrong in ``scenarios``, sorted by whose fault it is.
+"""The exceptions of ``scenarios``, by cause.
 
 Every exception keeps the default ``__init__``, so that simpy can raise it again by its arguments.
 """

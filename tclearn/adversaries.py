@@ -1,4 +1,4 @@
-"""What an adversary with a memory is written with: a file with a class `Adversary`.
+"""The API for stateful adversaries: write a file with a class `Adversary`.
 
     class Adversary:
         def __init__(self, coalition): ...      # whom it may corrupt, and how many at once

@@ -1,4 +1,4 @@
-"""What can go wrong: every error that a user, a file or a disk can cause is an `Error`."""
+"""The base exception: every error that a user, a file or a disk can cause is an `Error`."""
 
 
 class Error(Exception):

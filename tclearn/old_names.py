@@ -1,7 +1,7 @@
 """Old import names: `ledger.audit` is `tclearn.ledger.audit`, with a warning that says so.
 
-A name belongs first to whoever else has it: a folder of the user's, with or without an
-`__init__.py`, or another installed package. What nobody else has is ours.
+A user's folder of the same name, with or without an `__init__.py`, and other installed packages
+take precedence. An old name resolves to tclearn only if nothing else provides it.
 
 Three ways lead here. The line of `install/old_names.pth` loads this module when such a name is
 asked for, `import tclearn` loads it for installations without that line, and in a checkout on the

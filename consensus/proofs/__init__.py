@@ -1,1 +1,1 @@
-"""What proves a decision, and what proves misconduct."""
+"""Proofs of decisions and of misconduct."""

@@ -1,12 +1,10 @@
-"""The source's alternative: one certifying node in the place of the vote.
+"""The protocol in which one certifying node decides instead of a vote.
 
-Here "a centralised certification authority" checks each candidate as the hospitals do and says
-alone what is recorded. In the terms of quorum sets everybody's only slice is {authority}, so the
-count of `consensus.protocols.majority` is reused as it is: the authority's vote is a quorum. The
-one difference is that nobody else votes. That saves messages and costs nothing in agreement while
-the authority is correct, and it makes plain what is traded for it: if the authority stops, the slot
-stays open; if it votes both ways, two hospitals record two values (`consensus.proofs.forensics`
-convicts it).
+Here "a centralised certification authority" validates each candidate as the hospitals do, and
+decides alone. Every node's only slice is {authority}, so `consensus.protocols.majority` is reused:
+the authority's vote is a quorum, and the other nodes do not vote. This saves messages and is safe
+while the authority is correct. If it stops, the slot stays open. If it equivocates, two hospitals
+record different values, and `consensus.proofs.forensics` convicts it.
 
 Source: Macq 2021, on the risk of corruption in distributed learning; the vote is its alternative.
 """

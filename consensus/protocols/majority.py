@@ -1,12 +1,12 @@
-"""The vote of TCLearn's figure 1, after the candidate was judged: vote once, count.
+"""The single counted vote of TCLearn's figure 1, which follows the validation.
 
 A node casts its only *vote* of the slot for the first value that is justified; a quorum of equal
 votes decides. "Quorum" is what the node's quorum set says, so one machine serves the plain
 majority, two thirds, and declared quorum sets.
 
-What it does not do: there are no ballots. If the votes of correct nodes split, nobody votes again
-and the slot stays undecided (the price of leaving out SCP's balloting); and it is safe against f
-equivocators only while 2T - n > f, which a plain majority of an odd n breaks at f = 1.
+There are no ballots. If the votes of correct nodes split, the slot stays undecided. The protocol is
+safe against f equivocators only while 2T - n > f, which a simple majority of an odd n violates at
+f = 1.
 
 Source: Macq 2021, figure 1; thresholds from Mazières 2015, section 4.
 """

@@ -1,11 +1,11 @@
-"""Quorum sets compiled to bit masks: what `consensus.quorums.sets` answers, in machine words.
+"""Quorum sets compiled to bit masks: the fast version of `consensus.quorums.sets`.
 
 A coalition's nodes are numbered by name; a set of nodes is an integer with one bit each. A level of
 a quorum set is then one population count, and nodes with equal quorum sets are judged together: on
 a flat network a test for a quorum takes the same time for 4 nodes and for 400. Everything here is
 immutable and may be shared by all nodes of a run.
 
-The plain twin is `consensus.quorums.sets`; the tests hold the two against each other.
+The tests compare it with its plain twin, `consensus.quorums.sets`.
 """
 
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,13 +1,13 @@
-"""Confidential messages between members: sealed once to a key, or record after record in a session.
+"""Encrypted messages between members: single ones to a public key, or records in a session.
 
     suites       HPKE (RFC 9180), with X-Wing or with X25519 alone
     handshake    two signed messages that give a pair of members a key for each direction
     records      numbered messages under such a key
     broadcast    one message to many members
 
-Whoever records the messages and later gets a member's signing key opens nothing: the keys of a
-session follow from a fresh one that is forgotten. `Suite.HYBRID` stays closed as long as X25519 or
-ML-KEM-768 stands; `Suite.CLASSICAL` is for comparison, and falls with X25519.
+Sessions have forward secrecy: their keys derive from an ephemeral key, so a signing key that is
+stolen later decrypts no recorded traffic. `Suite.HYBRID` is secure as long as X25519 or ML-KEM-768
+is. `Suite.CLASSICAL` is for comparison, and depends on X25519 alone.
 """
 
 from ..errors import ChannelError

@@ -1,4 +1,4 @@
-"""One message to many members: sealed once under a key of its own, and the key to each of them."""
+"""Broadcast encryption: a message is encrypted once, and its key for each recipient."""
 
 from collections.abc import Sequence
 from typing import Final

@@ -1,12 +1,12 @@
-"""How two members agree on the keys of a session: a signed key exchange of two messages.
+"""The handshake of a session: a signed key exchange of two messages.
 
     1  low  -> high   offer: chain, epoch, both names, a fresh KEM key          signed by low
     2  high -> low    answer: digest of the offer, 32 bytes sealed to that key  signed by high
 
-The member whose name comes first begins. Both keys, one for each direction, follow from the 32
-bytes and the two messages. The fresh key is forgotten with the answer, so that no key that is
-stored anywhere opens the session later. Keys of sessions are never stored either: after a crash
-there is a new session, and never the first number again under an old key.
+The member whose name sorts first begins. The keys of both directions derive from the 32 bytes and
+the two messages. The ephemeral key is discarded after the answer, so no stored key decrypts the
+session later. Session keys are not stored either: a crash leads to a new session, and no record
+number is reused under an old key.
 
 Source: a signed KEM, as TLS 1.3 (RFC 8446, section 4) with a KEM in the place of its key exchange.
 """

@@ -1,4 +1,4 @@
-"""Numbered messages of a session, each opened once.
+"""The numbered records of a session, with replay protection.
 
     record = u64 number | ChaCha20-Poly1305(key of the direction, nonce = 0^4 | number, about, data)
     about  = [chain, epoch, sender, receiver, kind, number]

@@ -1,8 +1,8 @@
-"""Messages sealed to a public key: HPKE in its base mode, one message a key schedule.
+"""Public-key encryption: HPKE in base mode, with one key schedule per message.
 
-HPKE does not say who sent a message: what is sealed is signed as well. What a message is about
-(chain, epoch, sender, receiver) goes into ``info``, as RFC 9180, section 8.1, advises; a message
-that is opened with another ``info`` does not open.
+HPKE does not authenticate the sender, so messages are also signed. The context (chain, epoch,
+sender, receiver) goes into ``info``, as RFC 9180, section 8.1, advises. Decryption with a different
+``info`` fails.
 
 Sources: RFC 9180; draft-ietf-hpke-pq (KEM 0x647a); draft-connolly-cfrg-xwing-kem, section 5.
 """

@@ -1,4 +1,4 @@
-"""Records sent to one learner in confidence, as it was done before federated learning: six steps.
+"""The six classical steps that send records confidentially to one central learner.
 
     I     the learner shows its public key, in a certificate        `authority`
     II    each source sends a session key, sealed to that key       `steps.deliver`
@@ -6,8 +6,8 @@
     IV-V  with the hash of each batch, signed
     VI    the learner signs the model that it made                  `steps.sign_model`
 
-This hides records from whoever listens, and from nobody else: the learner sees them all. Each step
-comes in two suites, with elliptic curves or with lattices, so that their costs can be compared.
+This hides records from eavesdroppers only: the learner sees them all. Each step has an
+elliptic-curve and a lattice suite, so that their costs can be compared.
 
 Source: Macq et al., Cryptography for trusted artificial intelligence in medicine (2021).
 """

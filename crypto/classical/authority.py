@@ -1,4 +1,4 @@
-"""A certification authority of one level: X.509 certificates for keys that sign or that seal.
+"""A one-level certification authority: X.509 certificates for signing and encryption keys.
 
 Source: RFC 5280; RFC 9881 and RFC 9935 for keys of ML-DSA and ML-KEM in certificates.
 """

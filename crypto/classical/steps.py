@@ -1,7 +1,7 @@
-"""Steps II to VI: what a source sends, what the learner makes of it, and the model it signs.
+"""Steps II to VI: a source's delivery, the learner's checks, and the signed model.
 
-A batch opens at its place among those of its source and run only, and the hash that its source
-signed says how many there are: none can be altered, moved, repeated or left out.
+A batch decrypts only at its position, for its source and run. The signed hash includes the number
+of batches, so none can be altered, moved, repeated or omitted.
 
 Sources: RFC 9180 (HPKE) for session keys; NIST SP 800-38D (GCM) for batches.
 """

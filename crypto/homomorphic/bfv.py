@@ -1,9 +1,8 @@
 """BFV: sums of encrypted integers, exact.
 
-A vector of integers stands in the coefficients of polynomials, 8,192 to a ciphertext, one or two
-integers in each: `Packing` says how. SEAL encrypts; ciphertexts of others are read, checked and
-added up without it, so that it never sees what somebody sent. All ciphertexts of one length have
-the same size.
+A vector of integers is packed into polynomial coefficients, 8,192 per ciphertext, with one or two
+integers in each (`Packing`). SEAL encrypts. Received ciphertexts are parsed, checked and added
+without it, so SEAL never sees untrusted input. All ciphertexts of one length have the same size.
 
 Sources: Fan and Vercauteren (2012); the parameters have 128 bits of security by the Homomorphic
 Encryption Standard's table, which SEAL checks.

@@ -1,15 +1,14 @@
 """CKKS: approximate arithmetic on encrypted vectors of real numbers.
 
-Whoever holds a ``CkksKey`` encrypts and opens. Whoever holds its ``public_key`` encrypts, and
-whoever holds its ``evaluation_keys`` computes (``CkksEvaluator``) and opens nothing. Ciphertexts
-and keys are bytes wherever they change hands.
+A ``CkksKey`` encrypts and decrypts. Its ``public_key`` only encrypts, and its ``evaluation_keys``
+only compute (``CkksEvaluator``). Parties exchange ciphertexts and keys as bytes.
 
 A vector has ``slots`` numbers. Every product uses up one *level*; sums and rotations use none. A
 ciphertext without levels can still be added and opened. All ciphertexts of a level have one scale,
 so that sums across levels are as exact as any (Kim, Papadimitriou and Polyakov, CT-RSA 2022).
 
-What is not claimed: whoever learns the exact result of a decryption learns something of the key
-(Li and Micciancio, Eurocrypt 2021), so results are rounded before anybody else sees them.
+The exact result of a decryption leaks information about the key (Li and Micciancio, Eurocrypt
+2021), so results are rounded before they are shared.
 
 Source: Cheon, Kim, Kim and Song, Asiacrypt 2017; the security of the parameters is that of the
 Homomorphic Encryption Standard's table for 128 bits, which SEAL checks.

@@ -1,10 +1,10 @@
 """Microsoft SEAL through TenSEAL's low-level interface: the one module that imports it.
 
-SEAL writes to files and reads from them, and by no other way. Here the file stands in memory where
-the system has such files (Linux), so that no key touches a disk; elsewhere in a private folder.
+SEAL serialises only through files. On Linux these are in memory, so that no key touches a disk;
+elsewhere they are in a private folder.
 
-SEAL compresses what it writes and believes the sizes that come out. What comes from outside is
-therefore decompressed here, under a limit, and a ciphertext's form is checked before SEAL reads it.
+SEAL compresses its output and trusts the decompressed sizes. External input is therefore
+decompressed here, under a limit, and a ciphertext's form is checked before SEAL reads it.
 
 Source: SEAL 4.3, ``native/src/seal/serialization.h`` and ``ciphertext.cpp`` (the layout of files).
 """

@@ -1,19 +1,19 @@
-"""One public key whose secret nobody has: members open sums together.
+"""Threshold encryption: one public key, whose secret is shared among the members.
 
     joint key      a from the epoch; b = sum of b_k, b_k = -(a s_k + e_k), each committed to before
                    any is shown: else the last member would choose the sum
     shares         n of n: the s_k; t of n: each s_k dealt by Shamir, the shares added up
     decryption     h_k = lambda_k c_1 share_k + f_k + m_k; the sum is round(t (c_0 + sum h_k) / q)
 
-The flooding f_k hides what the noise of the sum says of single updates. `flooding_bits` says how
-well, and `check_flooding` refuses what is too little. The masks m_k cancel over the members that
-open a sum, and follow from what every two of them share, the sum, and who opens it: so others may
-open the same sum if somebody spoils it. Without masks two parts of one member for different sets
-of members would say the noise.
+The flooding f_k hides what the noise of the sum reveals about single updates. `flooding_bits`
+measures it, and `check_flooding` refuses too little. The masks m_k cancel over the decrypting
+members. They derive from pairwise secrets, the sum and the set of those members, so another set can
+decrypt the same sum if one member spoils it. Without masks, two decryption shares of one member for
+different sets would reveal the noise.
 
-**What this hides, it hides from members that follow the protocol.** Nothing proves that a
-ciphertext is an encryption: an author that sends (0, 2^100) learns the joint key from the opening
-of the sum. With a single member this is encryption to one hospital, which can open everything.
+**This is secure only against members that follow the protocol.** Nothing proves that a ciphertext
+is well formed: an author that sends (0, 2^100) learns the joint key from the decrypted sum. With a
+single member this is encryption to one hospital, which can decrypt everything.
 
 Sources: Mouchet, Troncoso-Pastoriza, Bossuat and Hubaux, PoPETs 2021 (the joint key); Boudgoust and
 Scholl, ASIACRYPT 2023 (why openings are flooded).

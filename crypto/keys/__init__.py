@@ -1,1 +1,1 @@
-"""Keys, what they sign, and who holds them."""
+"""Keys, signatures and identities."""

@@ -1,8 +1,8 @@
-"""Signed values: a statement, who states it, and the signature that shows it.
+"""Signed values: a statement, its signer and the signature.
 
-What is signed is the encoding of ``[label, *fields]``. The label stands inside the message and is
-the FIPS 204 context, so that a signature of one kind of statement never passes for another; the
-fields name the chain, the slot and the node, so that it never passes for another place either.
+The signed message is the encoding of ``[label, *fields]``. The label is also the FIPS 204 context,
+so a signature is valid for one kind of statement only. The fields name the chain, the slot and the
+node, so it cannot be replayed elsewhere.
 """
 
 from collections.abc import Sequence

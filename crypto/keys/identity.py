@@ -1,4 +1,4 @@
-"""Who signs: the names of nodes and the ring of their keys."""
+"""Node names and their key ring."""
 
 import re
 from functools import lru_cache

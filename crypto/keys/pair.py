@@ -1,4 +1,4 @@
-"""Key pairs as values: what ``crypto.keys.signature`` makes, signs with and verifies with."""
+"""Key pairs as values, for ``crypto.keys.signature``."""
 
 from dataclasses import dataclass, field
 

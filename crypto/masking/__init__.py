@@ -1,4 +1,4 @@
-"""Hidden sums: every member masks its vector, and what is opened is the sum of all alone.
+"""Secure aggregation: every member masks its vector, and only the sum is recovered.
 
     seeds        one root for each pair, one seed for each slot, committed to beforehand
     masks        masked vectors, and the sum behind them
@@ -7,8 +7,8 @@
     functional   four numbers that tell whether a masked vector is what was proven
     dispute      who is to blame if a sum does not open
 
-Nothing here knows a network or a ledger. The caller decides what is opened, and so what stays
-hidden: never open a member's own seed together with the seeds that it has with others.
+This package knows no network or ledger. The caller decides which seeds are revealed, and must never
+reveal a member's own seed together with its pairwise seeds.
 
 Source: Bonawitz et al., Practical secure aggregation (CCS 2017); docs/secure-aggregation.md.
 """

@@ -1,4 +1,4 @@
-"""Words modulo the prime p = 2^32 - 5: what masks are made of, and what masked vectors are.
+"""Arithmetic modulo the prime p = 2^32 - 5, for masks and masked vectors.
 
 p is 3 modulo 8, so that X^256 + 1 has two factors modulo p and the difference of two challenges of
 a norm proof is invertible. With 2^32 in its place a cheat could add 2^31 to all coefficients of an

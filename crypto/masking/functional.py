@@ -1,4 +1,4 @@
-"""Four numbers that say whether a masked vector is what its author proved, and nothing of it.
+"""Four numbers that test whether a masked vector is the proven one, without revealing it.
 
 A vector is a matrix V of m + 16 rows, each an element of R_256 = Z[X]/(X^256 + 1). For an author
 with the challenges c_1..c_R of its norm proof, and a_r, b_r drawn after all that the author could

@@ -1,8 +1,8 @@
-"""Shares on their way: an author deals its seeds, so that others can open them if it falls silent.
+"""Encrypted seed shares, from which others reconstruct the seeds of an author that drops out.
 
-The author of a masked vector shares its own seed, and the seeds that it has with every partner,
-among all members. Each gets a sealed packet of its shares, and everybody the SHA-256 of every
-share: one that is shown later counts only if it is the one that was dealt.
+The author of a masked vector shares its own seed and its pairwise seeds among all members. Each
+member receives an encrypted packet of its shares, and the SHA-256 of every share. A revealed share
+counts only if it matches that digest.
 
 Source: Bonawitz et al. (CCS 2017), the second round; RFC 8439 for the sealing.
 """

@@ -1,9 +1,9 @@
-"""Where masks come from: one root for each pair of members, and from it one seed for each slot.
+"""The seeds of masks: one root for each pair of members, and from it one seed per slot.
 
-Both members of a pair know its root k. The seeds of all slots follow from it, and the coalition
-commits to them before the first one is used: a Merkle root over their leaf hashes. A seed that
-somebody shows later therefore counts only if it is the one of its pair and slot, and two members
-cannot disagree on it. What is shown of one slot says nothing of another.
+Both members of a pair know its root k, from which the seeds of all slots derive. Before the first
+is used, the coalition commits to them by a Merkle root over their leaf hashes. A revealed seed is
+thus bound to its pair and slot, and two members cannot disagree on it. It reveals nothing about
+other slots.
 
     root  ->  seeds of the slots  ->  leaf hashes  ->  commitment of the pair
     seed  ->  streams of masks (`crypto.masking.masks`)

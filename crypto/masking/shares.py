@@ -1,4 +1,4 @@
-"""Shared secrets of 32 bytes: so many holders rebuild one, and fewer learn nothing.
+"""Threshold sharing of 32-byte secrets. Fewer holders than the threshold learn nothing.
 
 Source: Shamir, How to share a secret (CACM 1979), modulo the prime 2^256 + 297.
 """

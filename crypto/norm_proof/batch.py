@@ -1,8 +1,7 @@
-"""Many proofs at once: each is verified by itself, on as many threads as there are cores.
+"""Verifies many proofs independently, with one thread per core.
 
-numpy and hashlib leave the interpreter to others while they work, so threads share the matrices and
-still run side by side. A verdict does not depend on the number of threads. A `Claim` can be pickled
-for those who prefer processes.
+numpy and hashlib release the GIL, so threads share the matrices and still run in parallel. Results
+do not depend on the number of threads. A `Claim` can be pickled for use with processes.
 """
 
 from collections.abc import Sequence

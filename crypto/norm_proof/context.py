@@ -1,7 +1,7 @@
-"""What a proof is bound to: whose it is, of which round, on which block, model and ciphertext.
+"""The context that a proof is bound to: author, round, block, model and ciphertext.
 
-Two different contexts have different encodings, because the encoding is that of ``crypto.encoding``
-with a fixed set of keys; so a proof of one is none of another.
+Contexts are encoded by ``crypto.encoding`` with a fixed set of keys. Different contexts therefore
+have different encodings, and a proof is valid for only one.
 
 Source: docs/norm-proof.md.
 """

@@ -1,7 +1,7 @@
 """Editions of the proof: relation and steps are the same, hashes and the width of masks differ.
 
-Proofs are made of the latest edition. Those of others are verified, for ledgers are kept for years.
-Source: docs/norm-proof.md, editions.
+New proofs use the latest edition. Older editions can be verified, because ledgers are kept for
+years. Source: docs/norm-proof.md, editions.
 """
 
 from collections.abc import Mapping

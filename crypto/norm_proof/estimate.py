@@ -1,4 +1,4 @@
-"""What an attack on a proof costs, by a simple formula: an estimate and not a guarantee.
+"""The cost of attacks on a proof, by a simple formula: an estimate, not a guarantee.
 
 Soundness errors are those of section 6. Lattice attacks are estimated by core-SVP: the block size b
 that BKZ needs, at 2^(0.292 b) classical and 2^(0.265 b) quantum operations. For SIS, the shortest

@@ -1,8 +1,7 @@
 """The prover: from an opening to a proof, in the four steps of docs/norm-proof.md.
 
-Each step masks what it shows, and starts again where the mask would not hide it; a proof takes two
-or three attempts at each. The steps are functions from what is known to what is said, and stand in
-the order in which `prove_witness` goes through them.
+Each step masks its output, and restarts if the mask would not hide it; each takes two or three
+attempts. The steps are pure functions, defined in the order in which `prove_witness` calls them.
 
 Source: docs/norm-proof.md.
 """

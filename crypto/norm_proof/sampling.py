@@ -1,4 +1,4 @@
-"""What a prover draws: a stream that follows from secret bytes, and the distributions over it.
+"""The prover's randomness: a stream derived from secret bytes, and distributions over it.
 
 The stream is SHAKE-256 in counter mode, so a prover is a function of its arguments. Gaussians are
 rounded Box-Muller samples: neither constant in time nor exact beyond double precision, which is

@@ -1,6 +1,6 @@
 """The Fiat-Shamir transcript: one chain of hashes from the context to the last challenge.
 
-Each link covers all that was said before it, so no challenge can be known before what it tests is
+Each link covers all earlier messages, so a challenge is unknown until the value that it tests is
 fixed. Prover and verifier call the same functions.
 
 Source: docs/norm-proof.md.

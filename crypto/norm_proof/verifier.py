@@ -1,7 +1,7 @@
-"""The verifier: nothing if a proof holds, a `ProofError` otherwise.
+"""The verifier: returns nothing for a valid proof, and raises `ProofError` otherwise.
 
-Everything is exact, and everything that was not sent is computed again. What is read from a proof
-are residues and short integers: there is no flag and no norm in it that could be believed.
+All arithmetic is exact, and everything that was not sent is recomputed. A proof contains only
+residues and short integers, and no flag or norm that would have to be trusted.
 
 Source: docs/norm-proof.md.
 """

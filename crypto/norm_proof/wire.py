@@ -1,4 +1,4 @@
-"""The canonical bytes of a commitment and of a proof: one encoding for each, and nothing else read.
+"""The canonical encodings of commitments and proofs. All other encodings are rejected.
 
     commitment = "PQC" 2 | t
     proof      = "PQL" 3 | digest of the parameters | mh | tau_4 | tau_5

@@ -1,7 +1,8 @@
 """Aggregation rules: functions of updates float32[n, d], one per row, to one float32[d].
 
-The rows are sorted by author, finite, and not changed. Nothing here is random. `f` is how many of
-them may be anything. Sources stand at each rule; `registry` says how many rows each needs.
+The rows are sorted by author, finite, and not modified. All rules are deterministic. `f` is the
+number of Byzantine rows. Each rule cites its source; `registry` has the number of rows that it
+needs.
 """
 
 from typing import Final

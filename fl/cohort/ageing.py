@@ -1,4 +1,4 @@
-"""Made-up people over years, some of whom become demented.
+"""Synthetic people over several years, some of whom develop dementia.
 
 They have the measurements of OASIS-2, near to its means and spreads (Marcus, Fotenos, Csernansky,
 Morris and Buckner, "Open Access Series of Imaging Studies: longitudinal MRI data in nondemented and

@@ -1,6 +1,6 @@
-"""A data dictionary: what each column of a data set is, and what looks odd in it.
+"""A data dictionary: the type and the anomalies of each column of a data set.
 
-It is made of what is learned from, and so shows how every cell was read.
+It is computed from the parsed data, so it shows how every cell was read.
 """
 
 from collections import Counter

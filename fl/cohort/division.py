@@ -1,7 +1,7 @@
-"""Who gets which rows: G, the test set T, the root, and each hospital's training set and L.
+"""Splits rows into G, the test set T, the root set, and each hospital's training set and L.
 
-What is divided is patients: all rows of one stay together, in one set. Where nothing says whose a
-row is, each is a patient, and rows that are equal to the byte are one, for they are repeats.
+All rows of a patient stay in one set. Without patient ids each row is a patient, and byte-identical
+rows count as one.
 
 Sources: Macq 2021 (silos; G is the same for all, L is a hospital's own).
 """

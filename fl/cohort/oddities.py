@@ -1,6 +1,6 @@
-"""What looks odd in a column that is read as it stands, and may be meant otherwise.
+"""Warnings about columns that can be read, but may mean something else.
 
-Nothing here changes what is learned: each sentence says what to declare if the column is meant so.
+They do not change the data. Each says what to declare for the other meaning.
 """
 
 import re

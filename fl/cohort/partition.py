@@ -1,4 +1,4 @@
-"""How the patients outside G, T and the root fall to the hospitals.
+"""Partitions the patients outside G, T and the root set among the hospitals.
 
 Dirichlet split: Hsu, Qi and Brown, "Measuring the effects of non-identical data distribution for
 federated visual classification", 2019, here per class over hospitals, as Yurochkin et al. do,

@@ -1,8 +1,8 @@
-"""Features ready to learn from: categories as columns, gaps filled, everything scaled.
+"""Preprocessing: categories become columns, missing values are imputed, features are scaled.
 
-The parameters are public: they are fitted on G, or on sums over the hospitals, which are all that
-leaves them. Scaling by a hospital's own data would publish its mean and deviation through the
-model, and scaling by everybody's rows would look at them.
+The parameters are public. They are fitted on G, or on sums over the hospitals, so no row leaves a
+hospital. Scaling by a hospital's own data would publish its mean and standard deviation through the
+model, and scaling by all rows would need access to them.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

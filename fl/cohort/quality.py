@@ -1,4 +1,4 @@
-"""How good images are: what part of their variance is no noise.
+"""Image quality: the share of the variance that is not noise.
 
 The noise of an image is found as Immerkær does it ("Fast noise variance estimation", Computer
 Vision and Image Understanding, 1996): what differs from point to point is noise, what changes

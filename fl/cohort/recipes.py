@@ -1,4 +1,4 @@
-"""Data sets that are known: the Wisconsin diagnostic data, and heart disease at four hospitals.
+"""Known data sets: the Wisconsin diagnostic data, and heart disease at four hospitals.
 
 WDBC: Street, Wolberg and Mangasarian, "Nuclear feature extraction for breast tumor diagnosis",
 1993. Heart disease: Janosi, Steinbrunn, Pfisterer and Detrano, UCI Machine Learning Repository,

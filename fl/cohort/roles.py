@@ -1,6 +1,6 @@
-"""Classes, sites and patients: the columns by which rows are told apart.
+"""Reads the columns of class, site and patient.
 
-An outcome that nobody knows is no negative one, and patients without a number are not one patient.
+An unknown outcome does not count as negative, and rows without an id do not count as one patient.
 """
 
 import re

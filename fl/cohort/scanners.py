@@ -1,4 +1,4 @@
-"""Made-up images from four scanners, of which the best possible rule is known exactly.
+"""Synthetic images from four scanners, with an exactly known optimal classifier.
 
 Tissue is a Gaussian field of known spectrum. Half of the patients have a lesion of known shape at a
 place that nobody knows. A scanner multiplies, shifts and adds noise. The likelihood ratio of "there

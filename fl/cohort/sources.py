@@ -1,4 +1,4 @@
-"""Where data come from: the way of a file is chosen by how its name ends."""
+"""Chooses the reader of a data file by its suffix."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

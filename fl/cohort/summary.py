@@ -1,4 +1,4 @@
-"""What is in a set of rows, for people to look at before anything runs."""
+"""Summary statistics of a set of rows, for inspection before a run."""
 
 from dataclasses import dataclass
 

@@ -1,7 +1,6 @@
-"""What is divided: patients, each with all his rows.
+"""Groups rows by patient, the unit of every split.
 
-Where nothing says whose a row is, each is a patient, and rows that are equal to the byte are one,
-for they are repeats.
+Without patient ids each row is a patient, and byte-identical rows count as one.
 """
 
 from typing import NamedTuple

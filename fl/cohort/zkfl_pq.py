@@ -1,4 +1,4 @@
-"""The task of ZKFL-PQ: 1,000 made-up samples of 28 by 28 values in four classes.
+"""The task of ZKFL-PQ: 1,000 synthetic samples of 28 by 28 values in four classes.
 
 Source: the code of "Zero-knowledge federated learning with post-quantum security" (ZKFL-PQ, arXiv
 2603.03398), which draws them from seed 42; these are the same numbers. The task is easy: one sample

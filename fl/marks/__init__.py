@@ -1,1 +1,1 @@
-"""Marks: in models that hospitals own or hand out, and in data that leave a hospital."""
+"""Watermarks in models and in data that leave a hospital."""

@@ -1,8 +1,8 @@
 """Fingerprints: each member gets a copy of a model with small changes of its own.
 
-A member's copy differs from the recorded model by a secret sign in each parameter. Whoever has the
-recorded model subtracts it and looks for the signs. Members who mix their copies keep enough of
-them to be named, as long as they are few for the number of parameters (`signs`).
+A member's copy differs from the recorded model by a secret sign in each parameter. Detection
+subtracts the recorded model and looks for the signs. Members who mix their copies can still be
+identified, if they are few relative to the number of parameters (`signs`).
 
 Source: Cox, Kilian, Leighton and Shamoon, "Secure spread spectrum watermarking for multimedia"
 (IEEE Transactions on Image Processing 6, 1997).

@@ -1,9 +1,8 @@
-"""Marks in images: each destination gets a batch with a faint pattern of its own.
+"""Image watermarks: each recipient gets a batch with its own faint pattern.
 
-The pattern is a secret sign for each frequency but the lowest, the same in all images of a batch.
-It is found without the originals, in the mean of whatever images turn up: what images show averages
-out, and the pattern does not. An image that was cut out of a larger one is looked for at every
-place.
+The pattern is a secret sign for each frequency except the lowest, the same in all images of a
+batch. Detection needs no originals: in the mean of the suspect images the content averages out, and
+the pattern remains. A cropped image is tested at every offset.
 
 Source: Cox, Kilian, Leighton and Shamoon, "Secure spread spectrum watermarking for multimedia"
 (IEEE Transactions on Image Processing 6, 1997).

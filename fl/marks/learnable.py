@@ -1,4 +1,4 @@
-"""Marks that a model learns: was it trained on these images?
+"""Learnable watermarks, which show whether a model was trained on certain images.
 
 The pattern is added to images of the second class and subtracted from all others, so that it helps
 to tell them apart. A model that was trained on such images has learned some of it: its answer

@@ -1,4 +1,4 @@
-"""An owner's mark in the weights of a layer, put there as the model is trained.
+"""An owner's watermark, embedded in the weights of a layer during training.
 
 Source: Uchida, Nagai, Sakazawa and Satoh, "Embedding watermarks into deep neural networks" (ICMR
 2017): the loss is E = E_0 + lambda E_R, where E_R is the cross-entropy between the mark's bits and

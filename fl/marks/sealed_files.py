@@ -1,4 +1,4 @@
-"""Data files and the seals beside them: which rows a file has, and which were changed."""
+"""Data files with detached seals: their rows, and which of them were changed."""
 
 import json
 from collections.abc import Iterator

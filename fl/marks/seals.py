@@ -1,8 +1,8 @@
-"""Seals of data: whoever trains on them can check that nothing was changed since they were signed.
+"""Data seals: signatures that show whether data were changed.
 
-A *detached* seal stands beside the data: a signed Merkle root over their rows, which also tells
-which rows were changed. An *embedded* seal stands in the images themselves: removing it gives the
-originals back, bit for bit, and no pixel can be changed unnoticed.
+A *detached* seal is stored next to the data. It is a signed Merkle root over the rows, and also
+identifies changed rows. An *embedded* seal is stored in the images. Removing it restores the
+originals bit for bit, and every changed pixel is noticed.
 
 Source: Ni, Shi, Ansari and Su, "Reversible data hiding" (IEEE Transactions on Circuits and Systems
 for Video Technology 16, 2006), on the differences between neighbours: differences of 0 carry a bit

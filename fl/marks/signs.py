@@ -1,8 +1,8 @@
-"""Secret signs, and how surprising it is that values agree with them.
+"""Secret sequences of signs, and the significance of a correlation with them.
 
-Every mark here adds secret signs to something and looks for them later. The signs of a name that
-nobody got are independent of what is searched, whatever that is and whoever changed it. So the
-chance of an agreement is bounded without any assumption about models, images or attacks.
+Every watermark adds secret signs and later tests for them. The signs of an unused name are
+independent of the tested values. The false positive rate is therefore bounded without assumptions
+about models, images or attacks.
 
 Members who compare their copies see where they differ, and can take the rarer sign at each place:
 with fair signs three of them leave no trace. So each place has a secret bias that all names share,

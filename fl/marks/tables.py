@@ -1,8 +1,8 @@
-"""Marks in tables: each destination gets measurements that are off by a little of its own.
+"""Table watermarks: each recipient gets measurements with its own small perturbations.
 
-Whoever hands out a table keeps it, so the search subtracts the original: rows are found again by
-their values, in any order and number. Cells keep their digits: where a change is smaller than the
-last digit, a share of the cells moves by one digit.
+Detection subtracts the original, which the sender keeps. Rows are matched by their values, in any
+order and number. Cells keep their precision: if a change is smaller than the last digit, a share of
+the cells moves by one digit.
 """
 
 from collections.abc import Sequence

@@ -1,3 +1,3 @@
-"""Planning of treatments: patients, an environment, and policies that learn from what follows."""
+"""Treatment planning by reinforcement learning: patients, an environment and policies."""
 
 __all__ = ["dosing", "patients", "policy", "yardsticks"]

@@ -1,7 +1,7 @@
-"""Made-up patients of a radiotherapy, as `dosing` treats them.
+"""Synthetic radiotherapy patients for `dosing`.
 
-A class is the dose that would be best for a patient if it stayed the same in every week. Nobody
-learns from it: it serves to give hospitals unlike patients, and to tell results apart.
+A patient's class is the best constant weekly dose. It is not used for training, only for non-IID
+splits and to break down results.
 """
 
 from typing import Final

@@ -1,4 +1,4 @@
-"""What a learned dosing policy is compared with: the usual schedule, and the best possible one."""
+"""Baselines for a dosing policy: the usual schedule, and the optimal one."""
 
 from itertools import product
 from typing import Final

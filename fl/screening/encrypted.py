@@ -1,9 +1,9 @@
-"""A record and a model under one patient's key: what each side packs, and what the cloud computes.
+"""Packs a record and a model under one patient's key, and evaluates them in the cloud.
 
-All weights of a model stand in one ciphertext, block by block, and the record is repeated to match:
-one product gives all products, and sums are taken by rotations of doubling length. Keys for just
-these rotations are handed out. What stands beside the result would tell the patient about the
-model, and is hidden under random numbers.
+One ciphertext holds all weights, block by block, and the record is repeated to match. One
+multiplication gives all products, and rotations of doubling length add them. The cloud gets keys
+for these rotations only. The other slots of the result would reveal the model to the patient, so
+they are masked with random numbers.
 """
 
 from dataclasses import dataclass

@@ -1,6 +1,6 @@
-"""What can be read from what somebody holds: found by trying, not by what the protocol says.
+"""Tests what a party can read from the data that it holds.
 
-Every piece is searched for the truth in clear, and tried as a secret key on every other piece.
+Every piece is searched for the plaintext, and tried as a secret key on every other piece.
 """
 
 from collections.abc import Mapping, Sequence

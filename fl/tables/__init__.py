@@ -1,4 +1,4 @@
 """Tables as people, programs and spreadsheets save them: from a file to numbers and names.
 
-Nothing here knows what is learned. Where a cell may mean two things, it is refused by name.
+This package knows nothing about training. An ambiguous cell is refused with its location.
 """

@@ -1,4 +1,4 @@
-"""Cells of a column that are names, as text and as indices, and whole numbers."""
+"""Converts the cells of a column to names, indices and integers."""
 
 from collections.abc import Mapping
 

@@ -1,7 +1,7 @@
-"""Reading a text file of cells between commas, semicolons, tabs or bars.
+"""Reads text files delimited by commas, semicolons, tabs or bars.
 
-Arrow reads what is regular. What is not, and the lines for messages, are left to the module `csv`,
-which is slower and says where it stumbled.
+Arrow reads regular files. The slower module `csv` reads the others, and finds the line numbers for
+error messages.
 """
 
 import csv

@@ -1,4 +1,4 @@
-"""From the bytes of a text file to UTF-8: what the file shows, or what the scenario declares."""
+"""Converts a text file to UTF-8, from a detected or declared encoding."""
 
 import codecs
 import unicodedata

@@ -1,4 +1,4 @@
-"""Words that stand for a missing value: those that people use, and those that a file declares."""
+"""Markers of missing values: common ones, and declared ones."""
 
 import re
 from collections.abc import Collection, Iterable

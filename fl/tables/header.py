@@ -1,4 +1,4 @@
-"""Where a table begins: the row of the names, and what may stand above it."""
+"""Finds the header row of a table, below any preamble."""
 
 import re
 from collections import Counter

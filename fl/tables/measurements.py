@@ -1,4 +1,4 @@
-"""Measurements from the cells of a column, by what a scenario says of it; or one sentence."""
+"""Parses the cells of a column as measurements, by the scenario's declarations."""
 
 import re
 from collections.abc import Callable, Collection

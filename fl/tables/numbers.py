@@ -1,9 +1,8 @@
-"""Numbers from the text of a column: what stands before decimals, and what between thousands.
+"""Parses numbers, and infers their decimal and thousands separators.
 
-`107.1` and `6,71` can mean one thing each, and so can `1.200,5` and `1 200`. `1.234` can mean two.
-It is read by the others of its column, or by the other columns of its file, or by what the scenario
-says. Nothing shows it where a column has such numbers beside whole ones of three digits and more:
-701 and 1.200.
+`107.1`, `6,71`, `1.200,5` and `1 200` are unambiguous, but `1.234` is not. It is resolved by the
+rest of its column, by the other columns, or by the scenario. It stays ambiguous next to integers of
+three or more digits, as in 701 and 1.200.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""What a scenario may say of the cells of a column."""
+"""A scenario's declarations about the cells of a column."""
 
 from dataclasses import dataclass
 from typing import Final, Literal

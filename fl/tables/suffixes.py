@@ -1,4 +1,4 @@
-"""How the names of data files end."""
+"""The suffixes of data files."""
 
 from pathlib import Path
 from typing import Final

@@ -1,7 +1,7 @@
-"""A table as its file has it: names of columns, and their cells as Arrow holds them.
+"""An uninterpreted table: column names, and cells as Arrow arrays.
 
-Cells of a text file and of a workbook are text in its one form (`fl.text`). Cells of a Parquet file
-have the types that it states. What they mean is for others to say.
+Cells of text files and workbooks are normalised text (`fl.text`). Cells of a Parquet file keep
+their types.
 """
 
 import difflib

@@ -1,1 +1,1 @@
-"""Training: many hospitals side by side, each with the same bits as alone."""
+"""Batched training of many hospitals, bit-identical to training each alone."""

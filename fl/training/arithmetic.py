@@ -1,7 +1,7 @@
-"""What the floats of this machine depend on beside the versions of the libraries.
+"""A fingerprint of this machine's floating-point arithmetic.
 
 torch and MKL choose their kernels by the processor, and kernels round in different orders. No list
-of settings names all that matters, and so a small computation says the rest.
+of settings captures all of this, so the result of a small computation is included.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Re-checking a ledger: what is wrong in it, where, and what the check cannot rule out."""
+"""The audit of a ledger: its findings, their locations, and the limits of the check."""
 
 from .finding import AuditReport, Finding, Judgement, Level, ReplicaReport
 from .options import AuditOptions, Resume

@@ -1,4 +1,4 @@
-"""What an audit says: findings, counters, a judgement of each replica and of the run."""
+"""The results of an audit: findings, counters, and a result for each replica and the run."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

@@ -1,8 +1,8 @@
-"""A record by itself, with a proof that it stands in a log: what can be said without the ledger.
+"""Verifies a single record and its inclusion proof, without the ledger.
 
-Witnesses cosign what a log holds and never look at what it says. So the seal is checked here as
-well, by the genesis of a chain that the reader trusts. What depends on the records before it is
-not: whose turn it was to propose, and whether the chain allows it there.
+Witnesses cosign a log without checking its content. The seal is therefore verified too, against a
+genesis that the reader trusts. Rules that depend on earlier records are not checked: the proposer's
+turn, and whether the chain allows the record there.
 """
 
 from dataclasses import dataclass

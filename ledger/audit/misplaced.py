@@ -1,4 +1,4 @@
-"""Segments that lie beside a ledger under another name: without them it would only look shorter."""
+"""Finds renamed segments, without which a ledger would merely look shorter."""
 
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,7 @@
-"""Level L3: the proofs of norms are verified again, and totals open what was proven.
+"""Level L3: verifies the norm proofs, and that each total opens the proven commitments.
 
-The digest of an update is that of its commitment. Of masked updates it is that of a pledge; their
-proofs stand in the collection, and the total in the model that follows it.
+The digest of an update is that of its commitment, or of its pledge if it is masked. The proofs of
+masked updates are in the collection, and their total is in the model that follows.
 """
 
 from collections.abc import Callable

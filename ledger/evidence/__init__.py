@@ -1,1 +1,1 @@
-"""Proofs of misconduct that anybody can check: as files, and what they prove."""
+"""Publicly verifiable proofs of misconduct: their files and their verification."""

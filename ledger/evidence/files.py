@@ -1,4 +1,4 @@
-"""Evidence as values and files: what somebody holds against a node, and its digest.
+"""Evidence against a node as values and files, and its digest.
 
     equivocation   two signed statements (`ledger.format.statement`)
     fork           the payloads of two blocks (`ledger.format.block`)
@@ -10,7 +10,7 @@
     shares         a pledge, and shares that its author dealt
     sum            all hidden updates of a collection, and their sum as its proposer signed it
 
-What it proves is for `ledger.evidence.judgement` to say.
+`ledger.evidence.judgement` verifies it.
 """
 
 from dataclasses import dataclass

@@ -1,10 +1,9 @@
-"""Evidence of misconduct: what files convict of by signatures alone, judged from the genesis.
+"""Verifies evidence of misconduct from signatures and the genesis alone.
 
-The files themselves are `ledger.evidence.files`. Whoever holds the genesis of a chain can check
-one; of a slot after a change of members, whoever knows that change. It needs no trust in who hands
-it over. What it convicts of is what a correct node never does: it signs two statements that
-contradict each other (`consensus.proofs.forensics`), or an update with a proof that proves nothing.
-It cannot show what a node should have signed and did not.
+`ledger.evidence.files` defines the files. Verification needs the genesis and any membership changes
+before the slot, and no trust in the sender. Evidence shows something that a correct node never
+does, such as signing contradictory statements (`consensus.proofs.forensics`) or an update with an
+invalid proof. It cannot show an omission.
 
 Source: docs/ledger-format.md, fork rule; `consensus.proofs.certificate` for what a certificate is.
 """

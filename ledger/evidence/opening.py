@@ -1,9 +1,9 @@
-"""Evidence that a sum of hidden updates was spoiled: judged from the genesis and signatures alone.
+"""Verifies evidence of a corrupted masked sum, from signatures and the genesis alone.
 
-An honest member's masked update, its claims and the sum that it proposes always fit. So what does
-not fit convicts who signed it, and no honest member, whatever others say. The arithmetic is that of
-`crypto.masking`. Nothing here can name two members who back each other's false claim.
-Source: docs/secure-aggregation.md, disputes. numpy is loaded when evidence is judged.
+An honest member's masked update, claims and proposed sum are always consistent. An inconsistency
+therefore convicts its signer, and never an honest member. `crypto.masking` has the arithmetic.
+Nothing here can name two members who back each other's false claim. Source:
+docs/secure-aggregation.md, disputes. numpy is loaded when evidence is judged.
 """
 
 from typing import TYPE_CHECKING

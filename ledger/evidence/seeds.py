@@ -1,4 +1,4 @@
-"""Seeds of masks that members show or rebuild: whether they are those that were committed to.
+"""Checks revealed or reconstructed mask seeds against their commitments.
 
 numpy is loaded when one is checked. Source: docs/secure-aggregation.md, disputes.
 """

@@ -1,4 +1,4 @@
-"""What evidence is about, for people."""
+"""Describes evidence in words."""
 
 from tclearn.consensus.statements import Proposal, Statement, Verdict, Vote, kind_of, statement_body
 from tclearn.crypto.digest import Digest

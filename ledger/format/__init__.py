@@ -1,1 +1,1 @@
-"""What records hold, as values and as bytes."""
+"""The contents of records, as values and as bytes."""

@@ -1,8 +1,7 @@
-"""What the authors of a candidate's content sign: preimages, shared by writer and audit.
+"""The preimages that the authors of a candidate's content sign, shared by writer and audit.
 
-A hospital answers for its update, an expert for an opinion, a reviewer for a score, a member for
-what it says of itself. The leader that puts the candidate forward cannot make these up. Each covers
-the chain and the slot, and so it serves once.
+A hospital signs its update, an expert an opinion, a reviewer a score, and a member its own request,
+so the leader cannot forge them. Each covers the chain and the slot, and cannot be replayed.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""A collection: whose hidden updates count in a round, agreed on before anything is opened.
+"""A collection: the masked updates that count in a round, agreed on before unmasking.
 
     candidate    {kind: collection, base, epoch, updates, masked, direction}
     pledge       one file for each author: all that hides its update, fixed before its norm proof
@@ -7,8 +7,8 @@
 An entry's `update` is the SHA-256 of the author's pledge. Its norm proof is bound to it, and its
 signature covers it. Single masked updates are in no file of a run.
 
-Where the sum does not open, every author signs an answer: what a functional makes of its masks
-(`crypto.masking`). Source: docs/secure-aggregation.md; docs/ledger-format.md.
+If the sum cannot be recovered, every author signs an answer: the values of a functional on its
+masks (`crypto.masking`). Source: docs/secure-aggregation.md; docs/ledger-format.md.
 """
 
 from dataclasses import dataclass

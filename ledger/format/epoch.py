@@ -1,4 +1,4 @@
-"""An epoch: new keys that the members have for each other, agreed on before anything needs them.
+"""An epoch: new pairwise keys of the members, agreed on before they are used.
 
     candidate    {kind: epoch, number, since, slots, members, pairs, files}
 

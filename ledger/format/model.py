@@ -1,4 +1,4 @@
-"""A model kept off the chain, as the chain names it: by two digests and its size."""
+"""The reference to an off-chain model: two digests and its size."""
 
 from dataclasses import dataclass
 

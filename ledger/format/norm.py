@@ -1,4 +1,4 @@
-"""Proofs that updates are small, as a ledger knows them: the rule, the files, what is checked.
+"""Norm proofs on the ledger: their rule, files and checks.
 
     rule        {length, bound, quantiser, members}     in the genesis; null without proofs
     proof file  {commitment, proof, direction}          one for each update, named in its entry

@@ -1,4 +1,4 @@
-"""What the lines of a signed note consist of: names, numbers and bytes in base64, each in one form.
+"""The canonical fields of a signed note: names, numbers and base64.
 
 Source: C2SP signed-note and tlog-checkpoint.
 """

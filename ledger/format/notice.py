@@ -1,7 +1,7 @@
-"""What a coalition records beside models: evidence, membership, opinions, quality of data.
+"""Notices: records other than models, such as evidence, membership, opinions, data quality.
 
-A notice is put to the vote like a model, and stands in a block of its own type. One of membership
-changes who decides from the next slot on (`ledger.membership`).
+A notice is voted on like a model, and has its own block type. A membership notice takes effect in
+the next slot (`ledger.membership`).
 """
 
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""How a coalition keeps updates and files secret, as its genesis says it.
+"""The genesis parameters for keeping updates and files secret.
 
     epochs     {rounds, masks}      left out where nobody needs keys beside those that sign
 

@@ -1,4 +1,4 @@
-"""How a coalition reviews the data that its members learn from, as its genesis says it.
+"""The genesis parameters for the peer review of data.
 
 review      {reviewers, every, conflicts}      left out where nothing is reviewed
 """

@@ -1,4 +1,4 @@
-"""What the simple values of a record are read and written by: numbers, texts, bytes, names.
+"""Codecs for the scalar values of a record: numbers, texts, bytes and names.
 
 Each is read strictly: the exact type, and a limit on every number and length.
 """

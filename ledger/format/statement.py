@@ -1,9 +1,9 @@
-"""Signed statements in files, of evidence and of what a node has signed.
+"""The stored form of signed statements, in evidence and in a node's signing state.
 
     statement     {kind, slot, ...}       the fields of its kind in `consensus.statements`
     signed        {node, statement, signature}
 
-What a signature covers is `consensus.statements.signing_fields`.
+`consensus.statements.signing_fields` defines what a signature covers.
 """
 
 from typing import Annotated

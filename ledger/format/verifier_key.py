@@ -1,4 +1,4 @@
-"""Public keys under the names that their signatures of notes bear.
+"""Verifier keys: the named public keys of signed notes.
 
     vkey   = name "+" hex(key_id) "+" base64(type || public key)
     key_id = SHA-256(name || 0x0a || type || public key)[:4]

@@ -1,4 +1,4 @@
-"""Hidden updates, from a member's side: hide one, add them up, open the sum, dispute it.
+"""A member's side of secure aggregation: masking, summing, unmasking and disputes.
 
     keys           what a member holds of an epoch
     kept_keys      the same on its disk
@@ -9,6 +9,6 @@
     opening        from seeds to the sum
     dispute        from what members say of their masks to who spoiled it
 
-Pure functions and values; who sends what when is the work of `scenarios.coalition`.
-Source: docs/secure-aggregation.md.
+These are pure functions and values; `scenarios.coalition` sends the messages. Source:
+docs/secure-aggregation.md.
 """

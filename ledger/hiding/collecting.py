@@ -1,8 +1,8 @@
-"""Hidden updates on their way into a collection: made by their author, added up by the leader.
+"""Builds a collection: authors mask their updates, and the leader adds them.
 
-An author commits to its update, masks what opens the commitment, pledges all that hides it, and
-then proves its norm, bound to the pledge. The leader sees masked vectors only.
-Source: docs/secure-aggregation.md.
+An author commits to its update, masks the opening of the commitment, pledges all masking material,
+and proves the norm, bound to the pledge. The leader sees only masked vectors. Source:
+docs/secure-aggregation.md.
 """
 
 from collections.abc import Sequence

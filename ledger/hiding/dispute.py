@@ -1,4 +1,4 @@
-"""When the sum of a collection does not open: who says what of its masks, and whom it convicts.
+"""The dispute that identifies a culprit when the sum of a collection cannot be recovered.
 
 1. Every author signs what a functional makes of its masks (`crypto.masking`).
 2. Once all have, every author shows what it had handed in, and the masked y of its proof.
@@ -6,10 +6,10 @@
 4. Where all this names nobody, two members back each other's false claim. Then a few pairs of
    authors are drawn, and show their seeds.
 
-The lots of step 4 follow from what step 2 shows. Every author had fixed that before its proof and
-nobody else could know it: so there is one draw for a collection, liars cannot choose it, and when
-they say something false they do not know it yet. The seeds that are shown never part the honest
-authors: no less than the sum of all of theirs opens. Source: docs/secure-aggregation.md.
+The draw of step 4 derives from the values of step 2, which every author fixed before its proof and
+kept secret. A collection therefore has one draw, which cheaters can neither choose nor know when
+they lie. The revealed seeds never disconnect the honest authors, so only the sum of all their
+updates is exposed. Source: docs/secure-aggregation.md.
 """
 
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,7 @@
-"""The keys of a hospital on its disk: those in force, and what the next ones follow from.
+"""A hospital's stored keys: the current ones, and the secret from which the next derive.
 
-The file is replaced as a whole with each epoch. What it held before is gone with it: whoever gets
-the disk later opens no earlier epoch (but for what a file system keeps of replaced files).
+Each epoch replaces the whole file. A disk that is stolen later reveals no earlier epoch, unless the
+file system retains replaced files.
 """
 
 from dataclasses import dataclass, field, replace

@@ -1,13 +1,13 @@
-"""How members make the keys of an epoch: each shows a card, which grows as others show theirs.
+"""The key exchange of an epoch: each member publishes a card, and extends it in three steps.
 
     1  a fresh key, to seal messages to its owner
     2  sealed to each other member: the root that both will have, drawn by the lower name, and the
        owner's part of the key for files
     3  what it holds with whom, as commitments
 
-Cards are signed. What they seal is opened by keys that follow from a secret which is replaced with
-each epoch: whoever gets the disk of a hospital later opens no epoch before the one in force. One
-leader puts to the vote who holds the same as every other (`ledger.format.epoch`).
+Cards are signed. Their decryption keys derive from a secret that each epoch replaces, so a stolen
+disk reveals no earlier epoch. A leader proposes the members whose commitments all match
+(`ledger.format.epoch`).
 
 Source: RFC 9180 with X-Wing for the sealing; docs/secure-aggregation.md, epochs.
 """

@@ -1,4 +1,4 @@
-"""What a hospital holds of an epoch: a root with each other member, one of its own, a files key."""
+"""A hospital's keys of an epoch: a root with each other member, its own root, a file key."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""What members show each other to open a collection, and what lies beside it on the ledger."""
+"""The messages that unmask a collection, and its files on the ledger."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,9 +1,9 @@
-"""Opening a collection: seeds are shown, the sum comes out; or a dispute says why it does not.
+"""Unmasks a collection from revealed seeds. A failure leads to a dispute.
 
-Every author of the collection shows its own seed, and those that it has with members outside. For
-one that stays silent the others show their shares of the same. Nobody shows a seed that two authors
-share, unless a dispute asks for it (`ledger.hiding.dispute`). All of this happens in the slot after
-the collection, before its leader proposes the model. Source: docs/secure-aggregation.md.
+Every author reveals its own seed, and its pairwise seeds with members outside the collection. For
+an unresponsive author, the others reveal their shares of these. A seed between two authors is
+revealed only in a dispute (`ledger.hiding.dispute`). This happens in the slot after the collection,
+before the leader proposes the model. Source: docs/secure-aggregation.md.
 """
 
 from collections.abc import Iterator, Mapping

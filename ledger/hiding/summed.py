@@ -1,4 +1,4 @@
-"""A collection whose sum is opened: what stands on the ledger of it, and what follows from that."""
+"""A collection that is being unmasked: its ledger data, and values derived from them."""
 
 from dataclasses import dataclass
 

@@ -1,4 +1,4 @@
-"""What a hospital keeps on its disk: segments of records, files by their digest, what it signed."""
+"""A hospital's storage: record segments, content-addressed files, and its signing state."""
 
 __all__ = [
     "blobs",

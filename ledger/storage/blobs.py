@@ -3,9 +3,9 @@
 A blob is written to a temporary file, flushed, made read-only and renamed, so that a name never
 stands for half a content. Blobs are only ever added.
 
-A store may be sealed (`crypto.sealed_file`). A file called ``sealed`` says so, and the keys lie
-beside the store, the newest last: whoever hands a run on can leave them out. New files are sealed
-with the key that their writer was given last.
+A store may be encrypted (`crypto.sealed_file`), which a file named ``sealed`` indicates. The keys
+are stored next to it, the newest last, so a run can be passed on without them. New files use the
+key that their writer received last.
 """
 
 import hashlib

@@ -1,18 +1,19 @@
-"""What a node has signed, on the disk before anybody sees it: no crash makes it contradict itself.
+"""Double-signing protection: a signature is on disk before it is released.
 
-`SignState` guards what a node signs for a slot: of a consensus protocol, statements that never
-contradict each other (`consensus.proofs.forensics`); of anything else one of each kind. Asked again
-it gives the signature given before, and after a crash it knows what was said, and what that was
-about. `WitnessState` guards checkpoint cosignatures: a log only grows. Both are a file of framed
-records (`ledger.format.record`), written before a signature is released and read before the next.
+`SignState` guards a node's signatures in a slot. It allows consensus statements that do not
+contradict each other (`consensus.proofs.forensics`), and one of each other kind. A repeated request
+returns the earlier signature, and statements and their proposal survive a crash. `WitnessState`
+guards checkpoint cosignatures: a log may only grow. Each is a file of framed records
+(`ledger.format.record`), written before a signature is released and read before the next.
 
     of a SignState   {floor} | {slot, kind, preimage, signature} | {statement, preimage, signature}
                      | {slot, proposal}
     of a witness     {origin, size, root}
 
-A damaged guard must not sign: opening it fails (`ledger.storage.journal`). What the guard cannot
-see is a file that was deleted or put back from a copy: then `SignState.forget_before` the height of
-the own ledger is the least that must be done before signing. Source: docs/ledger-format.md.
+A damaged guard must not sign, so opening it fails (`ledger.storage.journal`). A guard cannot detect
+that its file was deleted or restored from a copy. In that case, at least call
+`SignState.forget_before` with the height of the node's ledger before signing. Source:
+docs/ledger-format.md.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence

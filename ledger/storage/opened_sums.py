@@ -1,8 +1,8 @@
-"""Which encrypted sums a hospital helps to open: on its disk before anybody hears of it.
+"""Records on disk which encrypted sum a hospital helps to decrypt, before it does so.
 
-Two sums of the updates of one slot would show their difference. So a holder of a joint key
-remembers what it opened last, over crashes. What it asked others to open, as the leader of a slot,
-is kept as well: a crash does not lose the round.
+Two sums over the updates of one slot would reveal their difference. A key-share holder therefore
+remembers its last sum across crashes. A leader also stores its decryption request, so a crash does
+not lose the round.
 
     of a SumState    {slot, sum} | {slot, request}
 

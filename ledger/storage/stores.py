@@ -1,6 +1,6 @@
-"""What one hospital keeps, on a disk or in memory: opened again, it holds the same.
+"""The stores of one hospital, on disk or in memory. Both keep their content when reopened.
 
-In memory nothing is left when the run is over: for studies, of which only the numbers are kept.
+Stores in memory last for one run. Studies use them, because they keep only the measurements.
 """
 
 from collections.abc import Callable, Iterable, Iterator

@@ -1,4 +1,4 @@
-"""Anchors: what is kept of a run outside of it, so that a rewrite or a cut of the run is seen.
+"""Anchors: checkpoints kept outside a run, which reveal a later rewrite or truncation.
 
 An anchor names, for each replica, the size of its Merkle log, the root, the head of its chain and
 the cosigned note of that checkpoint. Whoever holds one can tell later whether the replica has only

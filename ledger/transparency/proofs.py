@@ -1,4 +1,4 @@
-"""The Merkle log over the records of a replica, and proofs that a record stands in it.
+"""The Merkle log over the records of a replica, and its inclusion proofs.
 
 A leaf is SHA-256(0x00 || payload), over the bytes of a record as stored, signatures included. A
 proof file is a C2SP tlog-proof: it needs no ledger beside it.

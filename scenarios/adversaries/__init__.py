@@ -1,4 +1,4 @@
-"""Hospitals that lie, as data: between a node that follows the protocol and everybody else."""
+"""Byzantine behaviour as data, applied between an unmodified node and its peers."""
 
 from .conduct import lying_hospitals, stopping_hospitals
 from .expansion import SplitPlan, expanded, plan_split

@@ -1,7 +1,7 @@
-"""What a `split` is made of: twins, a cut between them that never heals, and lies about slices.
+"""Expands a `split` into twins, a permanent partition, and false claims about slices.
 
-Each liar runs twice under one key, one instance on each side, so that two quorums meet in nobody
-who would notice. Both instances follow the protocol: the fork shows a bound, not a bug.
+Each Byzantine hospital runs twice under one key, once on each side, so that two quorums share no
+honest member. Both instances follow the protocol: the fork shows a bound, not a bug.
 """
 
 from collections.abc import Collection, Iterator

@@ -1,4 +1,4 @@
-"""Splitting sets: who must lie so that the others can be led to two different decisions.
+"""Splitting sets: Byzantine hospitals that can lead the others to different decisions.
 
 A *split* is a set S of liars and the rest divided into two sides such that each side, with S's
 help, contains somebody whom a quorum convinces. Two measures differ where the quorum sets do:

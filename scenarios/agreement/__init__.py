@@ -1,4 +1,4 @@
-"""Agreement alone: digests judged by chance, without learning and without a ledger."""
+"""Agreement on opaque digests with random verdicts, without training or a ledger."""
 
 __all__ = [
     "minimise",

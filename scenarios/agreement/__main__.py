@@ -1,4 +1,4 @@
-"""Run one trial that is given as text, and say what came out.
+"""Runs one trial that is given as text, and prints its outcome.
 
 python -m tclearn.scenarios.agreement TRIAL [--trace]
 """

@@ -1,13 +1,12 @@
-"""The honest path of a counting protocol, without events: an order statistic over who hears when.
+"""Computes fault-free runs of counting protocols from order statistics, without events.
 
-With no faults and no losses, each hospital says the same few things in the same order, and says the
-next one when it has heard a certain number of others. When that is follows from the matrix of all
-arrivals, by numpy. The delays are those that the network of the event engine draws
-(`runtime.network.uniform`), so the outcome is that engine's, to the last count of messages
-(`tests/system/test_agreement_fast_path.py`); where it cannot be, because a timer would run out or
-events at one microsecond would have to be told apart, there is none, and the events are played.
+Without faults or losses, each hospital sends the same statements in the same order, each after a
+fixed number of arrivals. numpy derives these times from the matrix of arrivals. The delays are
+those that the event engine draws (`runtime.network.uniform`), so the outcome is identical,
+including message counts (`tests/system/test_agreement_fast_path.py`). If a timer would expire, or
+the order of simultaneous events matters, the event engine runs instead.
 
-What it serves is one slot of `majority`, `authority` or `pbft` under one flat quorum set.
+It supports one slot of `majority`, `authority` or `pbft` under one flat quorum set.
 """
 
 from collections.abc import Sequence

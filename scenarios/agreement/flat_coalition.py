@@ -1,4 +1,4 @@
-"""Coalitions in which everybody has one and the same flat quorum set: a threshold of validators."""
+"""Coalitions in which all hospitals have the same flat quorum set."""
 
 from dataclasses import dataclass
 from functools import lru_cache

@@ -1,8 +1,7 @@
-"""From a trial that violates something to a small one that still does.
+"""Minimises a trial that violates a property.
 
-Slots first; then faults, by delta debugging; then hospitals, where everybody's quorum set is a rule
-that can be applied to fewer. What comes out is 1-minimal: without any one of its faults (slots,
-hospitals) the violation is gone.
+It removes slots first, then faults by delta debugging, then hospitals if the quorum rule applies to
+fewer. The result is 1-minimal: removing any one fault, slot or hospital removes the violation.
 """
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

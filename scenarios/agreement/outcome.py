@@ -1,4 +1,4 @@
-"""What comes out of a trial, whichever way it was played."""
+"""The outcome of a trial, from either the event engine or the fast path."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""What hospitals say in a protocol, by the names of the kinds: of a user's file as they say it."""
+"""The names of a protocol's statement kinds, built in or from a user's file."""
 
 from collections.abc import Mapping
 from dataclasses import replace

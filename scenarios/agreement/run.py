@@ -1,4 +1,4 @@
-"""One trial: make the hosts, let events happen, say what came out.
+"""Runs one trial and returns its outcome.
 
 Everything follows from the trial and its seed: two runs give the same outcome, on any machine.
 """

@@ -1,4 +1,4 @@
-"""What hosts send each other in a trial, with the sizes that count on the wire."""
+"""The messages of a trial, with their sizes on the wire."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

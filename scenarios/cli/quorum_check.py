@@ -1,4 +1,4 @@
-"""Before a run: do every two quorums of the scenario share a hospital?"""
+"""Checks quorum intersection before a run."""
 
 import time
 

@@ -1,4 +1,4 @@
-"""How far a study is: a bar with the remaining time on a terminal, else some lines."""
+"""Progress of a study: a bar with the remaining time on a terminal, occasional lines elsewhere."""
 
 from ..studies.axes import named
 from ..studies.coordinate import Progress

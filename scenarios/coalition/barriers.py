@@ -1,8 +1,8 @@
 """Barriers: the points from which a killed run resumes with the same result.
 
-Every so many blocks all hospitals stop once they hold the same chain, forget what is not on their
-disks, and begin again over a network whose chance begins anew. So what happens after a barrier
-follows from files and a time alone, whether the program ran on or was killed in between.
+At a fixed interval of blocks, all hospitals stop once they hold the same chain. They discard their
+memory and restart over a freshly seeded network. Everything after a barrier thus depends only on
+files and a time, whether or not the program was killed.
 """
 
 from collections.abc import Sequence, Set

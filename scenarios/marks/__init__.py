@@ -1,4 +1,4 @@
-"""Models that leave a run: handed out, signed, marked, and traced when they turn up elsewhere."""
+"""Exports, signs, watermarks and traces the models of a run."""
 
 __all__ = [
     "data_files",

@@ -1,4 +1,4 @@
-"""Files of data as marks and seals see them: images in an `.npz` file, or the cells of a table."""
+"""Data files for watermarks and seals: images in an `.npz` file, or the cells of a table."""
 
 import csv
 import io

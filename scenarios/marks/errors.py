@@ -1,4 +1,4 @@
-"""What a user can do wrong with models that left a run."""
+"""User errors with exported models."""
 
 from ..errors import ScenarioError
 

@@ -1,4 +1,4 @@
-"""Models handed out of a run, each with a signed card, and read again only if the card fits.
+"""Exported models with a signed provenance card, which is verified when they are read.
 
 The recorded model stays as it is: training goes on from it. A copy for a member differs from it by
 the member's fingerprint (`fl.marks.fingerprint`).

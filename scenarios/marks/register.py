@@ -1,12 +1,12 @@
-"""The register of marks: who claimed which model when, in an order that nobody changes unseen.
+"""The tamper-evident register of watermarks: who claimed which model, in which order.
 
-A run's ledger ends with the run, and models are handed out later. So registrations stand in a file
-beside the ledger: each is signed by a member, names the digest of the one before it, and the first
-names the chain. A mark can be written over another one, and both are found then: the one that was
-registered earlier wins. What is registered is a digest of the key; the key stays secret.
+Models are exported after the ledger has ended, so registrations are stored in a file next to it.
+Each is signed by a member and names the digest of its predecessor; the first names the chain. If
+one watermark is written over another, both are detected and the earlier registration wins. Only a
+digest of the key is registered.
 
-The whole file can be replaced by those who hold all keys. Whoever needs to rule that out keeps the
-digest of its last line elsewhere.
+A holder of all keys can replace the whole file. To detect that, keep the digest of its last line
+elsewhere.
 """
 
 from collections.abc import Sequence

@@ -1,3 +1,3 @@
-"""What `import tclearn` does: the work of the commands as functions, with results that print."""
+"""The functions of `import tclearn`: the commands for Python, with printable results."""
 
 __all__ = ["analyses", "running"]

@@ -1,4 +1,4 @@
-"""What `import tclearn` does for a notebook or a program: the same as the command, as functions."""
+"""Runs and studies as functions, for notebooks and programs."""
 
 import re
 import signal

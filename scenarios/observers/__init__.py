@@ -1,3 +1,3 @@
-"""Who sees what in a run: its traffic as bytes, opened with the keys that each observer holds."""
+"""Measures what each observer can read, by decrypting a run's traffic with its keys."""
 
 __all__ = ["matrix", "members", "years"]

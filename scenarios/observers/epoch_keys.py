@@ -1,4 +1,4 @@
-"""The keys of epochs that an observer has: of its own hospitals, or by breaking what sealed them.
+"""The epoch keys that an observer has: its own, or those whose encryption it has broken.
 
 Cards (`ledger.hiding.key_exchange`) are read off the wire like everything else.
 """

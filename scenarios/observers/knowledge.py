@@ -1,4 +1,4 @@
-"""What follows from messages that somebody can read, and from the seeds that it holds.
+"""Derives what an observer learns from its readable messages and its seeds.
 
 Each rule opens something and checks what comes out against what the author signed: a clear update
 has the digest of its entry, a hidden one opens its commitment. What passes no check is not counted.

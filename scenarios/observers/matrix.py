@@ -1,4 +1,4 @@
-"""Who sees what: observers, and what each of them opens of a run's traffic."""
+"""The table of observers and what each of them decrypts of a run's traffic."""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass

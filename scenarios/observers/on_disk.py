@@ -1,4 +1,4 @@
-"""What somebody reads who has the files of a run and no key: an auditor, or a thief of disks."""
+"""The view of an auditor or a disk thief, who has the files of a run and no key."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path

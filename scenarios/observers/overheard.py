@@ -1,4 +1,4 @@
-"""Messages that somebody can read, sorted by what they are about: updates, seeds, sums, models."""
+"""An observer's readable messages, sorted into updates, seeds, sums and models."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

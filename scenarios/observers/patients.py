@@ -1,4 +1,4 @@
-"""Gradient inversion on what an observer really opened: how near it comes to the patients."""
+"""Gradient inversion on an observer's decrypted data, scored against the real patients."""
 
 from dataclasses import dataclass
 

@@ -1,6 +1,6 @@
-"""When algorithms are broken: who keeps today's traffic opens it then.
+"""The years in which algorithms are broken, and recorded traffic becomes readable.
 
-Nobody knows these years. They are what a reader of the table assumes: `tclearn sees --breaks`.
+These years are assumptions, which the user sets with `tclearn sees --breaks`.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Audit levels L4 and L5: judge every candidate again, and run the whole run again.
+"""Audit levels L4 and L5: repeat every validation, and replay the whole run.
 
 Both start from what the genesis commits to: the scenario, the data, the versions, the first model.
 Importing this package loads neither torch nor simpy; calling it does. `replay` does a run again and

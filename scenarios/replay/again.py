@@ -1,7 +1,7 @@
-"""``tclearn replay``: a run is done again from its inputs, and everything it recorded is compared.
+"""``tclearn replay``: repeats a run from its inputs, and compares all that it recorded.
 
-More than level L5 of an audit, which compares core hashes: the trace, too, line by line. Of a run
-that did not finish, or up to a slot, what is there is compared with the beginning of the replay.
+Level L5 of an audit compares core hashes; this also compares the trace line by line. An unfinished
+run, or a run up to a given slot, is compared with the beginning of the replay.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,7 @@
-"""Runs side by side: what was asked for, what came out, what it cost, where two chains part.
+"""Compares runs: settings, results, costs, and where their chains diverge.
 
-Values and nothing else: `tclearn compare` prints them. A gap is what a run did not write down, as
-one that was killed.
+This module returns values, and `tclearn compare` prints them. A value is missing if a run did not
+record it, for example because it was killed.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence, Sized

@@ -1,4 +1,4 @@
-"""Two chains side by side: how far they are the same, and the first field in which they differ."""
+"""Finds the height and the first field at which two chains diverge."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass

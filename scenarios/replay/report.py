@@ -1,4 +1,4 @@
-"""What an audit by replay says: findings, what it could not check and why, how much it did."""
+"""The result of an audit by replay: findings, skipped checks with reasons, and counters."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,7 @@
-"""Who can be convicted of what stands in a seal: it has signed it, and stands on the same chain.
+"""Decides which signers of a seal can be convicted of their verdicts.
 
-A verdict follows from the chain before it. So a hospital answers for one only where a quorum has
-signed that chain, and where its own replica does not go another way.
+A verdict depends on the chain before it. A hospital is therefore accountable only if a quorum has
+signed that chain, and its own replica does not diverge from it.
 """
 
 from collections.abc import Mapping

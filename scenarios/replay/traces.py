@@ -1,4 +1,4 @@
-"""Two traces line by line: the first line in which they differ, if any does."""
+"""Finds the first line in which two traces differ."""
 
 import hashlib
 from collections.abc import Iterator

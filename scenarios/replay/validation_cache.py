@@ -1,4 +1,4 @@
-"""The judges of a coalition on one cache: what one replica asked, the next need not ask again."""
+"""A cache of validations, shared by all replicas of a coalition."""
 
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Charts as values: what a figure shows, and nothing of how it is drawn.
+"""Charts as values, independent of how they are drawn.
 
 `vega` describes them in the language of Vega-Lite, `drawing` draws that for a page and for a paper.
 Colours are roles (`palette`). Texts are plain text.

@@ -1,7 +1,7 @@
-"""What a report measures of a run beside its tables: its reference replica, its audit, its trust.
+"""A report's own measurements of a run: reference replica, audit and fault tolerance.
 
-Everything here is read or computed from the run directory. What cannot be is None, and a report
-says so; nothing is assumed.
+Everything is read or computed from the run directory. An unavailable value is None, and the report
+says so.
 """
 
 from collections import Counter

@@ -1,7 +1,7 @@
-"""Colours by what they mean, one for light ground and one for dark.
+"""Colours by role, for light and dark backgrounds.
 
-The hues are those of Okabe and Ito (Color Universal Design, 2008), darkened or lightened until they
-stand out from the ground; who does not tell them apart has symbols and words beside them.
+The hues are those of Okabe and Ito (Color Universal Design, 2008), darkened or lightened for
+contrast. Symbols and words carry the same information.
 """
 
 from collections.abc import Mapping

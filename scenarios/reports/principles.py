@@ -1,9 +1,9 @@
 """The seven principles of trustworthy AI: mechanism, metric of this run, covered or not.
 
-The principles are those of the High-Level Expert Group on AI of the European Union (2019), as the
-first source quotes them; it says of four that they need cryptography. Each is broken down into
-checks that the run itself answers: all met is *covered*, some *partly*, none *uncovered*. What this
-program does not do at all stands as a check that is not met.
+The principles are those of the High-Level Expert Group on AI of the European Union (2019), as
+quoted by Macq 2021, which says that four of them need cryptography. Each is broken down into checks
+on the run: all met is *covered*, some *partly*, none *uncovered*. A capability that this program
+lacks appears as a check that is not met.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Charts of a run's tables: what was learned, how it was judged, what it took."""
+"""Charts of a run's tables: learning, validation and costs."""
 
 import math
 from collections.abc import Iterable, Iterator

@@ -1,4 +1,4 @@
-"""The report of a run: what it left, put into charts, tables and words."""
+"""The report of a run, as charts, tables and text."""
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import Literal

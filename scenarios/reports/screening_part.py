@@ -1,4 +1,4 @@
-"""What a run's screening under encryption gave, as a section of its report."""
+"""The section of a run's report on encrypted screening."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict

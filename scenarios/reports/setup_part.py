@@ -1,4 +1,4 @@
-"""What a scenario asked for: its faults as a table, and as bands over the rounds of a chart."""
+"""A scenario's faults as a table, and as shaded bands in charts."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final

@@ -1,4 +1,4 @@
-"""A run in a sentence or two: what went wrong, and what the coalition made of it."""
+"""Summarises a run in a sentence or two: its faults, and the coalition's response."""
 
 from collections.abc import Iterator, Sequence
 from itertools import islice

@@ -1,4 +1,4 @@
-"""The axes of a study: which goes where in a figure, and which the reader chooses by."""
+"""Assigns the axes of a study to the axes and selectors of a figure."""
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

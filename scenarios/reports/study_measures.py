@@ -1,4 +1,4 @@
-"""What the numbers of a study are drawn in: shares, milliseconds, kilobytes."""
+"""The display units of a study's measures: shares, milliseconds, kilobytes."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

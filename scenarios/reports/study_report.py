@@ -1,4 +1,4 @@
-"""The report of a study: where it breaks, with intervals and theory beside it."""
+"""The report of a study: thresholds and estimates, with intervals and theory."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

@@ -1,4 +1,4 @@
-"""The trust graph of a run: who waits for whom, who lied, who was convicted or left out."""
+"""The trust graph of a run, with its Byzantine, convicted and excluded hospitals."""
 
 from collections.abc import Mapping, Sequence
 from math import cos, pi, sin

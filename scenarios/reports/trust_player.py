@@ -1,6 +1,6 @@
-"""A trust graph to play with: the reader lets nodes fail or lie, and sees what comes of it.
+"""An interactive trust graph, in which the reader makes nodes fail or lie.
 
-What comes of it is computed in the page (`page/trust.js`), from the quorum sets that stand in it.
+The page computes the effect from its embedded quorum sets (`page/trust.js`).
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,4 @@
-"""What a run leaves on the disk, and what can be made of it later."""
+"""Writes the files of a run, and reads and analyses them later."""
 
 from pathlib import Path
 from typing import Final

@@ -1,7 +1,7 @@
-"""Anchors of runs: the signed heads of all replicas, to be kept where nobody can change them.
+"""Anchors of runs: the checkpoints of all replicas, to be kept in a safe place.
 
-A run leaves one when it ends. It is worth something only outside the run: whoever can rewrite the
-ledger can rewrite a file beside it.
+A run writes one when it ends. It is useful only outside the run, because an attacker who can
+rewrite the ledger can also rewrite a file next to it.
 """
 
 from collections.abc import Callable, Iterator

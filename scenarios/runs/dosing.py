@@ -1,4 +1,4 @@
-"""The yardsticks of a run that learns a dosing policy."""
+"""The baselines of a run that learns a dosing policy."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""What a user can do wrong with what runs and studies left."""
+"""User errors with the files of runs and studies."""
 
 from ..errors import ScenarioError
 

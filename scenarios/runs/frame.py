@@ -1,7 +1,7 @@
-"""A data frame as the data of a run: written beside it, and described by the types of its columns.
+"""Stores a data frame as the data of a run, and derives declarations from its column types.
 
-What a file leaves open a frame says itself: which columns hold categories, and that a gap is one.
-Text is looked at: frames that were read as text hold numbers in it, and dates.
+Unlike a file, a frame identifies its categories and missing values. Text columns are inspected,
+because they may hold numbers or dates.
 """
 
 import json

@@ -1,7 +1,7 @@
 """The tables of a run as data frames, read strictly.
 
-Beside each score in millionths stands the same as a fraction, beside each time in microseconds the
-same in seconds.
+Each score in millionths gets a second column as a fraction, and each time in microseconds one in
+seconds.
 """
 
 import csv

@@ -1,7 +1,7 @@
 """The inputs of a run, rebuilt from its directory and compared with what its genesis commits to.
 
-The order matters: another version of this program may read one file as another scenario, and other
-libraries may give other scores, so that nothing is anybody's fault before the versions are equal.
+Versions are compared first. Another version of this program may parse a scenario differently, and
+other libraries may give other scores, so a difference is a fault only if the versions are equal.
 """
 
 from collections.abc import Iterator

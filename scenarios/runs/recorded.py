@@ -1,8 +1,8 @@
-"""The scenario of a run as the run's directory holds it: it can be moved, and read by strangers.
+"""The scenario as stored in a run's directory, so that the run can be moved and shared.
 
-What a scenario names beside itself (graphs, delays, costs) travels along in `inputs/`. Data do not:
-they may be patients'. They are named by a path from here and by their SHA-256, and no other file is
-read in their place.
+Referenced files (graphs, delays, costs) are copied to `inputs/`. Data are not, because they may be
+patients' records. They are identified by a relative path and their SHA-256, and no other file is
+accepted.
 """
 
 import json

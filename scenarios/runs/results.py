@@ -1,6 +1,6 @@
-"""One run as data frames: what `tclearn run` wrote, read back and checked for its form.
+"""Reads the files of `tclearn run` as data frames, and checks their form.
 
-Nothing here judges a run: its tables are what it says of itself. `tclearn audit` judges ledgers.
+The tables are the run's own claims. `tclearn audit` verifies the ledgers.
 """
 
 import json

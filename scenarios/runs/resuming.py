@@ -1,4 +1,4 @@
-"""Whether a run that was stopped or killed can go on here, and from what."""
+"""Checks whether an interrupted run can be resumed here, and finds its inputs."""
 
 from pathlib import Path
 

@@ -1,10 +1,10 @@
-"""A run as a function: what the command, programs and notebooks call.
+"""A run as a function, for the command, programs and notebooks.
 
     result = run(load("quickstart"), Path("runs/first"))
     result = resume(Path("runs/first"))
 
-Both carry out a scenario in its directory, write the tables and say what came out in ``run.json``;
-what fails is said there, too.
+Both run a scenario in its directory, write the tables, and record the result or the failure in
+``run.json``.
 """
 
 import shutil

@@ -1,4 +1,4 @@
-"""What a run says of itself, ``run.json``, as values with types.
+"""The summary of a run, ``run.json``, as typed values.
 
 Nothing proves it: `tclearn audit` has a reader of its own and compares it with the ledgers.
 """

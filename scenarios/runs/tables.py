@@ -1,7 +1,6 @@
-"""The tables of a run: their columns, and what each holds. Writing and reading go by this.
+"""The columns and types of a run's tables, shared by writer and reader.
 
-A *number* may be infinite; it is left empty where there is none, and where it is none (NaN).
-A *whole* may be left empty, too.
+A *number* may be infinite, and is left empty if it is missing or NaN. A *whole* may be empty, too.
 """
 
 from collections.abc import Mapping

@@ -1,6 +1,6 @@
-"""Walking along a replica: its sound blocks in order, each with the chain before and after it.
+"""Iterates over the sound blocks of a replica, with the chain state before and after each.
 
-What breaks the framing or the chain ends the walk; judging it is the work of `ledger.audit`.
+A framing or chain error ends the iteration; `ledger.audit` judges such errors.
 """
 
 from collections.abc import Iterator

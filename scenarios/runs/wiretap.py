@@ -1,4 +1,4 @@
-"""All that hospitals send each other, as the bytes that are on the wire.
+"""Captures all messages between hospitals as the bytes on the wire.
 
 Where the scenario seals messages, every two instances have a session (`crypto.channel`) from a real
 handshake. Its secrets follow from the scenario's seed, as all keys of a simulation do: an observer

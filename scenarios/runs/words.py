@@ -1,4 +1,4 @@
-"""What came out of a run, in words: for the command, and for whoever prints a result."""
+"""The result of a run in words, for the command and for Python."""
 
 import math
 from collections.abc import Iterable, Iterator

@@ -1,4 +1,4 @@
-"""What the hosts of a run share."""
+"""The context that the hosts of a run share."""
 
 from collections.abc import Callable
 from dataclasses import dataclass

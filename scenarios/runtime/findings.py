@@ -1,4 +1,4 @@
-"""What is found out about a run: an invariant was held, was violated, or is undecided.
+"""The status of an invariant: held, violated or undecided.
 
 Shared by `scenarios.coalition` and `scenarios.agreement`.
 """

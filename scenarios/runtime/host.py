@@ -1,9 +1,9 @@
 """One host: a consensus node in simulated time, and a payload that the node agrees about.
 
-The host opens slots, gives the node what arrives and what is due, and does what the payload wants.
-It decides nothing itself. A crash takes the node, its timers and all messages that wait; the
-payload knows what the disk holds. A host that is behind asks the others, and takes over only what
-its payload has checked.
+The host opens slots, passes messages and timers to the node, and carries out the payload's effects.
+It decides nothing itself. A crash discards the node, its timers and all waiting messages; the
+payload keeps the disk state. A lagging host asks the others, and adopts only decisions that its
+payload has verified.
 """
 
 from collections.abc import Callable, Iterable

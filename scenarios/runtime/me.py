@@ -1,4 +1,4 @@
-"""What a protocol is made with: which hospital it is, whom it trusts, how long it waits."""
+"""The configuration of a protocol instance: its hospital, quorum set and timeouts."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""What a user's adversary takes in and what it gives out: see `tclearn.adversaries`."""
+"""The events and moves of a user's adversary: see `tclearn.adversaries`."""
 
 import sys
 from collections.abc import Iterable

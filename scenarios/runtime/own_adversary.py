@@ -1,12 +1,12 @@
-"""An adversary that a user wrote, at work: the class `Adversary` in a file of Python.
+"""Runs a user's adversary: the class `Adversary` in a Python file.
 
     class Adversary:
         def __init__(self, coalition: Coalition): ...
         def step(self, event): ...      # an event of `tclearn.adversaries`; returns moves
 
-It has a memory, sees what the hospitals see that it holds, and says what they say, to whom and
-when. It may hold others in their place while the run goes on, never more at once than its budget.
-The nodes of those hospitals go on by themselves: whoever is released follows the protocol again.
+The adversary is stateful. It sees what its corrupted hospitals receive, and controls what they
+send, to whom and when. It may change these hospitals during the run, within its budget. Their nodes
+keep running, so a released hospital follows the protocol again.
 """
 
 from collections import deque

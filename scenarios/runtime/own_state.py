@@ -1,8 +1,7 @@
-"""Where a user's object stands, taken and set back without its help.
+"""Saves and restores the state of a user's object, without its cooperation.
 
-The state is pickled as a whole, so that two names of one list are two names of one list afterwards.
-Texts, bytes, messages and the hospital itself never change: they stand there as numbers, equal ones
-as the same. So equal bytes are equal states.
+The state is pickled as a whole, which preserves aliasing. Immutable parts (texts, bytes, messages
+and the hospital itself) are interned as numbers. Equal bytes therefore mean equal states.
 """
 
 import pickle

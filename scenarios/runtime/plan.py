@@ -1,7 +1,7 @@
 """The resolved plan of a run: its instances, their faults, and the links.
 
-Runs and trials take a plan. Nothing after it reads a file, or asks the faults of a scenario who of
-the hospitals is honest, what the network does, or when it is over.
+Runs and trials take a plan. Later steps read no file, and do not consult the scenario's faults
+about honesty, the network or the end of the run.
 """
 
 from collections.abc import Sequence

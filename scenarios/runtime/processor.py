@@ -1,4 +1,4 @@
-"""The computing time of one host: one thing after the other, until it crashes."""
+"""The simulated processor of one host, which runs one job at a time until a crash."""
 
 from collections.abc import Callable
 from typing import TypeVarTuple

@@ -1,7 +1,7 @@
-"""The protocols by name: one table for those that are built in, and the same for a user's file.
+"""The registry of protocols, built in or from a user's file.
 
-What the rest of the program wants to know of a protocol stands in `ProtocolKind`. A new one needs
-its machine (`consensus.messages.Restorable`) and a line of the table, or a file of its own.
+`ProtocolKind` holds all that the rest of the program needs to know. A new protocol needs its
+machine (`consensus.messages.Restorable`) and a row in the table, or a file of its own.
 """
 
 from collections.abc import Callable, Mapping

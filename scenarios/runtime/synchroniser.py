@@ -1,4 +1,4 @@
-"""How one host notices that it is behind, asks the others, and answers them."""
+"""State sync: a host detects that it lags, asks its peers, and answers their requests."""
 
 from collections import Counter
 from dataclasses import replace

@@ -1,6 +1,6 @@
-"""What must hold between the fields of a scenario: names that exist, sets that can be satisfied.
+"""Cross-field checks of a scenario, such as known names and satisfiable quorum sets.
 
-Each function returns what is broken: the YAML path of the culprit and one sentence.
+Each function returns its errors as a YAML path and one sentence.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""What is in data: a data dictionary, and a first scenario for a table alone."""
+"""Describes data: a data dictionary, and a first scenario for a bare table."""
 
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,7 @@
-"""Files of keys and values, as scenarios and studies are: places, overrides, faults.
+"""The YAML documents of scenarios and studies: locations, overrides and errors.
 
-Every fault is a sentence with its file (or override), line and YAML path, what was expected and
-found, and a suggestion where a name is close.
+An error is one sentence with the file (or override), line and YAML path, the expected and the found
+value, and a suggestion if a name is close.
 """
 
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE

@@ -1,4 +1,4 @@
-"""What the sections of a scenario file are made of: the strict base model and the field types.
+"""The strict base model and the field types of scenario sections.
 
 Nothing is converted by surprise: ``"5"`` is not 5 and ``true`` is not 1. Quantities with units are
 integers of their smallest unit in Python and text such as ``50 ms`` in YAML.

@@ -1,4 +1,4 @@
-"""The section ``model`` of a scenario file: networks by name, or a module of one's own."""
+"""The section ``model`` of a scenario file: a built-in network, or a user's module."""
 
 from collections.abc import Mapping
 from operator import mul

@@ -1,4 +1,4 @@
-"""The network section of a scenario file: who is linked with whom, and what a link does."""
+"""The network section of a scenario file: topology and link properties."""
 
 from collections.abc import Mapping
 from typing import Annotated, Final, Literal, NamedTuple, TypeAlias

@@ -1,6 +1,6 @@
-"""What must hold between the fields of a network and of its faults.
+"""Cross-field checks of a network and its faults.
 
-Each function returns what is broken: the YAML path of the culprit and one sentence.
+Each function returns its errors as a YAML path and one sentence.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,7 @@
 """Reads the links of a network from GraphML or GML, and checks the files that a network names.
 
-Every fault is one sentence with the file, the line or the link, what was expected and found. What
-stands in a file and has no meaning here, such as the colours of a drawing, is passed over.
+An error is one sentence with the file, the line or link, and the expected and the found value.
+Irrelevant attributes, such as the colours of a drawing, are ignored.
 """
 
 import re

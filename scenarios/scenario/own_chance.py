@@ -1,8 +1,8 @@
-"""What a user's file imports, without chance and clocks that no replay could repeat.
+"""Imports for a user's file, without randomness and clocks that a replay could not repeat.
 
-A run is told by its scenario and seed alone, and every hospital must come to the same. So the file
-gets the modules below with some functions that only raise, with the line that calls them. What the
-modules do that it imports is not looked at.
+A run depends only on its scenario and seed, and all hospitals must compute the same results. In the
+modules below, some functions therefore raise an error that names the calling line. Code inside the
+imported modules is not checked.
 """
 
 import builtins

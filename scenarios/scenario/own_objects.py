@@ -1,7 +1,7 @@
-"""Settings from Python: what a notebook has in hand, as the settings of a command say it.
+"""Converts Python objects into command-line settings.
 
-Where a user's file may stand, its path, a module or its text may be given; a class or function only
-where its file is found, and then the whole file counts: what a function needs stands beside it.
+A user's file may be given as a path, a module or source text. A class or function is accepted only
+if its file can be found. The whole file is then used, because the function may depend on it.
 """
 
 import inspect

@@ -1,7 +1,7 @@
-"""Whether the code that a scenario brings along may run here. It may not, until a person says so.
+"""The permission to run a scenario's code, which is denied by default.
 
-No file can say it: it is said on the command line, or by who calls this package. What is allowed is
-the code as it was read first: who edits a file while it is at work changes nothing.
+Only the command line or the caller of this package can grant it, never a file. It covers the code
+as first read, so editing a file during a run has no effect.
 """
 
 from collections.abc import Iterator, Mapping

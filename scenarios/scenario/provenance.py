@@ -1,7 +1,7 @@
-"""What decides the bytes of a result beside its scenario: sources, libraries, the processor.
+"""The environment that determines a result's bytes: sources, libraries and processor.
 
-Equal words on two machines promise equal results; other words promise nothing, and are nobody's
-fault. A run binds itself to them in its genesis, a study in its identity.
+Equal environments promise equal results; different ones promise nothing and are not a fault. A run
+commits to its environment in the genesis, and a study in its identity.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Whom each hospital of a scenario trusts, by the scenario's rule."""
+"""The quorum set of each hospital, from the scenario's rule."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction

@@ -1,4 +1,4 @@
-"""Regions of the world with the delays between them, and which hospital stands where.
+"""Geographic regions with their latencies, and the assignment of hospitals to them.
 
 A preset is a table of published round trips; a message takes half of one. The tables and their
 sources are in the folder ``regions``.

@@ -1,4 +1,4 @@
-"""What ships with tclearn: its scenarios and studies by name. No file is parsed for that."""
+"""Finds the library's scenarios and studies by name, without parsing them."""
 
 import json
 import re

@@ -1,7 +1,7 @@
-"""A run that the command line makes shorter or smaller: what lies beyond it is left out.
+"""Drops faults that command-line overrides of the rounds or hospitals put out of range.
 
-`--set rounds=3` ends a run before its attacker begins, and `--set hospitals=3` may remove the
-attacker. What the author expects to be violated may then be held. A file that contradicts itself is
+`--set rounds=3` may end a run before its attack, and `--set hospitals=3` may remove the attacker.
+An invariant that is expected to be violated may then hold. A file that contradicts itself is
 refused.
 """
 

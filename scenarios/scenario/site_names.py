@@ -1,7 +1,7 @@
-"""Names of hospitals after the sites of the data.
+"""Derives hospital names from the sites of the data.
 
-Such a name stands in ledgers, paths and tables, and has lower-case letters, digits and hyphens. So
-accents are taken off. A site that cannot be written so, as `Αθήνα`, gets a number.
+Names appear in ledgers, paths and tables, and consist of lower-case letters, digits and hyphens.
+Accents are removed. A site that cannot be written this way, such as `Αθήνα`, gets a number.
 """
 
 import re

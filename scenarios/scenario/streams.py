@@ -1,7 +1,7 @@
 """Random streams derived from one seed by labels, one for each purpose.
 
-A stream depends on the seed and its labels only, never on which streams were made before: one more
-hospital or fault does not shift the chance of the others.
+A stream depends only on the seed and its labels, not on earlier streams. An additional hospital or
+fault does not shift the randomness of the others.
 """
 
 from typing import Any, Final

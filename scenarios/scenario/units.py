@@ -1,4 +1,4 @@
-"""Quantities with their units, as they stand in a scenario file: ``50 ms``, ``20 Mbit/s``, ``5 %``.
+"""Quantities with units in a scenario file: ``50 ms``, ``20 Mbit/s``, ``5 %``.
 
 Each kind of quantity is parsed to an integer of its smallest unit by exact decimal arithmetic, and
 written back so that ``parse(format(x)) == x``. A quantity that is not a whole number of the

@@ -1,4 +1,4 @@
-"""Who volunteers and who is screened: a data set in two parts, with the visits of each person."""
+"""Splits a data set into volunteers and screened people, with the visits of each."""
 
 import csv
 import io

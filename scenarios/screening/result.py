@@ -1,4 +1,4 @@
-"""What came out of a screening: how near to the model in clear, what it cost, who saw what."""
+"""The result of a screening: agreement with plaintext, costs, and each role's view."""
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field

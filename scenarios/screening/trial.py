@@ -1,4 +1,4 @@
-"""One screening of a cohort: every patient has a key of his own, and three roles exchange bytes.
+"""One screening of a cohort: each patient has a separate key, and three roles exchange bytes.
 
     researcher --- model under the patient's public key --> cloud
     patient ------ record, and keys that open nothing ----> cloud

@@ -1,4 +1,4 @@
-"""Many runs: cells of axes, replications, what is estimated from them and what theory says."""
+"""Studies over many runs: parameter grids, replications, estimates and theory."""
 
 __all__ = [
     "axes",

@@ -1,4 +1,4 @@
-"""The axes of a study: what a file may say of them, what each value sets, and all combinations."""
+"""The axes of a study: their syntax, the settings of each value, and all combinations."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

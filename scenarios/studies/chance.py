@@ -1,7 +1,7 @@
-"""Hospitals that are faulty by chance: each by itself, out of a larger population, or together.
+"""Random faults: independent, drawn from a larger population, or correlated by group.
 
-Whoever invites hospitals does not know which of them fail. A coalition drawn from a population is
-hypergeometric; hospitals of one country or one organisation fail together.
+The number of faulty hospitals in a coalition drawn from a population is hypergeometric. With
+groups, the hospitals of one country or organisation fail together.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""What the author of a study expects, as a file says it: of cells, of thresholds, of rates."""
+"""The schema of a study's expectations about cells, thresholds and rates."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Annotated, Any, Final, Literal, TypeAlias

@@ -1,7 +1,7 @@
-"""Carries a study out: hands batches to an engine, keeps what comes back, until all is known.
+"""Runs a study: sends batches to an engine and stores their results.
 
-A few batches per worker are in flight, and replications are held in memory for the cells in
-progress alone. What is decided is decided by ``work``; here is only who computes what, and when.
+A few batches per worker are in flight, and only the cells in progress are held in memory. ``work``
+makes all decisions; this module only schedules.
 """
 
 from collections.abc import Callable, Iterator

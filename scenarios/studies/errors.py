@@ -1,4 +1,4 @@
-"""What can be wrong with a study."""
+"""The exceptions of studies."""
 
 from ..errors import ScenarioError
 

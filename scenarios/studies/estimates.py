@@ -1,4 +1,4 @@
-"""What the replications of a cell say: estimates with intervals, and every measure in short."""
+"""Estimates with intervals, and a summary of each measure, from a cell's replications."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence

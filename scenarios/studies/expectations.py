@@ -1,4 +1,4 @@
-"""What the author of a study expects is checked before it runs: axes, values, measures."""
+"""Checks the axes, values and measures of a study's expectations before it runs."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

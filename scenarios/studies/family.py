@@ -1,4 +1,4 @@
-"""Cells that differ in the number of faulty hospitals, and what is asked of them, as values."""
+"""A family: cells that differ only in the number of faulty hospitals, with their question."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace

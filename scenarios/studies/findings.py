@@ -1,4 +1,4 @@
-"""What the author of a study expects, against what came out: each a sentence, met or not."""
+"""Compares a study's expectations with its results, in one sentence each."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from math import isclose

@@ -1,4 +1,4 @@
-"""What every study expects, whatever its question: safety within the fault bound.
+"""The expectation of every study, whatever its question: safety within the fault bound.
 
 | property | guaranteed with fewer Byzantine hospitals than |
 |---|---|

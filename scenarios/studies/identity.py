@@ -1,7 +1,6 @@
-"""What the bytes of a study's cells depend on: the study, its files and versions.
+"""The identity of a study: the settings, files and versions that determine its cells.
 
-Two studies with one identity have the same cells. What an author expects, and how a study is
-described, changes no cell.
+Studies with the same identity have the same cells. Expectations and descriptions do not affect it.
 """
 
 from collections.abc import Iterator, Mapping

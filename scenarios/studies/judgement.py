@@ -1,4 +1,4 @@
-"""Whether a coalition's outcomes are what its hospitals themselves think of the candidates."""
+"""Decision correctness: whether outcomes match the hospitals' own verdicts."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""From what a study file asks to a question that its cells can answer."""
+"""Resolves and checks the question of a study file."""
 
 from typing import Final
 

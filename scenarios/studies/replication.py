@@ -1,7 +1,7 @@
-"""One replication of a study, as one row: what came out of one seeded run.
+"""Runs one seeded replication of a study, and returns its row.
 
-A row has no wall clock, no path and no signature in it: of equal versions it is equal to the byte,
-whichever process made it.
+A row contains no wall time, path or signature. With equal versions it is byte-identical in every
+process.
 """
 
 from collections.abc import Iterable

@@ -1,4 +1,4 @@
-"""One study as data frames: what `tclearn study` wrote, read back and checked for its form."""
+"""Reads the files of `tclearn study` as data frames, and checks their form."""
 
 import json
 from collections.abc import Iterator, Mapping

@@ -1,10 +1,9 @@
 """Intervals for rates, means and quantiles, and the search for a threshold.
 
-What stops a study early, or steers a
-bisection, looks at the data again and again: it goes by a confidence *sequence*, which holds the
-true rate at all times at once, so that the moment of stopping may depend on what was seen.
-Sources: Wilson 1927; Clopper and Pearson 1934; Robbins, Statistical Methods Related to the Law of
-the Iterated Logarithm (1970); Howard, Ramdas, McAuliffe and Sekhon, Time-uniform, nonparametric,
+Early stopping and bisection inspect the data repeatedly. They use a confidence *sequence*, which
+covers the true rate at all times at once, so the stopping time may depend on the data. Sources:
+Wilson 1927; Clopper and Pearson 1934; Robbins, Statistical Methods Related to the Law of the
+Iterated Logarithm (1970); Howard, Ramdas, McAuliffe and Sekhon, Time-uniform, nonparametric,
 nonasymptotic confidence sequences (2021).
 """
 

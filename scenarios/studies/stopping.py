@@ -1,7 +1,7 @@
-"""How many replications a cell needs: a fixed number, or as many as the answer takes.
+"""Stopping rules: a fixed number of replications, or as many as the answer needs.
 
-Replications come in batches of a fixed size, and only the ends of batches are looked at, in order:
-the number of workers and the order in which they finish change nothing.
+Rules are evaluated in order, at the ends of fixed-size batches. The number and the timing of
+workers do not affect the result.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,10 +1,10 @@
-"""The directory of one study: what is computed stays, and two processes never write it at once.
+"""The directory of one study: results are durable, and only one process writes at a time.
 
     study.json  study.yaml  inputs/  cells/<id>.jsonl  parts/<id>.jsonl  results.json  lock
 
-A cell is done when its file is there: it is written as a whole or not at all. What is computed of
-an unfinished cell is appended to its part; a line that a kill cut off is dropped. The bytes of a
-cell depend on the study and on versions only. ``study.json`` alone knows when and how.
+A cell's file is written atomically when the cell is done. Results of an unfinished cell are
+appended to its part, and a torn last line is dropped. The bytes of a cell depend only on the study
+and the versions. Only ``study.json`` records when and how they were computed.
 """
 
 import fcntl

@@ -1,4 +1,4 @@
-"""What came out of a study, from its cells alone: no times, no engine, no directory in it."""
+"""The summary of a study, from its cells alone: without times, engine or directory."""
 
 import json
 from typing import Any

@@ -1,4 +1,4 @@
-"""What theory says a study will find: the line that is drawn over the measurement.
+"""The predictions of theory, which are drawn over a study's measurements.
 
 | fault | property | it survives as long as |
 |---|---|---|

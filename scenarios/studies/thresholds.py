@@ -1,4 +1,4 @@
-"""Between which numbers of faulty hospitals a property breaks, as far as replications tell."""
+"""Brackets the number of faulty hospitals at which a property breaks."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,7 @@
-"""What is to be done of a study, piece by piece: batches of cells, probes of thresholds.
+"""Plans the remaining work of a study: batches of cells, and probes of thresholds.
 
-Pure: it hands out batches and takes their results, and knows no process, file or clock. What it
-concludes depends on results in the order of replications, never on the order in which they come.
+It is pure: it issues batches and receives their results, without processes, files or clocks. It
+evaluates results in the order of replications, not of arrival.
 """
 
 import json

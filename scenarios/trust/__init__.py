@@ -1,4 +1,4 @@
-"""Trust graphs: who trusts whom, read from files and scenarios, merged, described and drawn."""
+"""Trust graphs: read from files and scenarios, merged, described and drawn."""
 
 __all__ = [
     "chances",

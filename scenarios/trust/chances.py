@@ -1,4 +1,4 @@
-"""How likely a network halts or can be split, if each node or each group fails or lies by chance.
+"""The probability of a halt or a split, if nodes or groups are faulty at random.
 
 Exact: a network is halted if the failed nodes contain a minimal blocking set, and can be split if
 the liars contain a minimal splitting set. Interchangeable nodes are counted, not listed.

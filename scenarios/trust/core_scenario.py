@@ -1,7 +1,7 @@
-"""The core of a trust graph as a scenario: its nodes are the hospitals, and trust whom they trust.
+"""Converts the core of a trust graph into a scenario, with one hospital per node.
 
-Whom they trust outside the core is left out, as if it were silent: it is in no quorum that counts.
-Hospitals are called as the nodes are, as far as a scenario takes such names.
+Validators outside the core are dropped, as if unresponsive; they are in no relevant quorum.
+Hospitals keep the names of their nodes where a scenario allows them.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""What can be wrong with a file of quorum sets, or with a question about it."""
+"""Errors in a file of quorum sets, or in a question about it."""
 
 from ..errors import ScenarioError
 

@@ -1,4 +1,4 @@
-"""A trust graph: nodes with what is known of them, and the quorum set of each."""
+"""A trust graph: nodes with their attributes and quorum sets."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace

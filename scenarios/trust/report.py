@@ -1,4 +1,4 @@
-"""What an analysis of a trust graph found, each question with its own time limit."""
+"""The results of analysing a trust graph, each question with its own time limit."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

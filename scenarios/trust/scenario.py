@@ -1,4 +1,4 @@
-"""The trust graph of a scenario: its hospitals, and whom each trusts by its protocol."""
+"""The trust graph of a scenario: its hospitals and their quorum sets."""
 
 from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario

@@ -1,4 +1,4 @@
-"""On what a view change and a new view rest: statements that are held, and shown to the others.
+"""The statements that justify a view change or a new view, and are sent along with it.
 
 Source: Castro and Liskov, ACM TOCS 20(4), 2002, section 4.4: the sets P and V.
 """

@@ -1,4 +1,4 @@
-"""What PBFT's statements mean together: which value is carried on, and what nobody may sign twice.
+"""Rules over PBFT statements: which value a new view keeps, and which pairs contradict.
 
 Pure functions over statements; `consensus.protocols.pbft.node` and `consensus.proofs.forensics`
 share them.

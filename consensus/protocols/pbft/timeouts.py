@@ -1,4 +1,4 @@
-"""How long PBFT waits for a view: twice as long in each, with a cap.
+"""PBFT's view timeout: it doubles with each view, up to a cap.
 
 Source: Castro and Liskov, ACM TOCS 20(4), 2002, section 4.5.2.
 """

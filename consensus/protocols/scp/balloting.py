@@ -5,9 +5,9 @@
     p'  the highest accepted prepared          c   the lowest vote to commit
         below p and incompatible with it       z   the value of the next ballot, once h was set
 
-It never asks whether a value is valid: values come from a confirmed nomination, or from statements
-that a v-blocking set or a quorum stands behind. Its own statement is counted like all others, and
-each change of it is a new statement to follow up; what goes out is only the last of a step.
+Balloting never checks the validity of a value: values come from a confirmed nomination, or from
+statements backed by a v-blocking set or a quorum. The node's own statement counts like any other,
+and each change of it is processed again. Only the last statement of a step is sent.
 
 Source: Mazières 2015, section 6.2 ("step"); draft-mazieres-dinrg-scp-05, sections 3.5 to 3.8; the
 order of the attempts follows stellar-core ``BallotProtocol::advanceSlot``.

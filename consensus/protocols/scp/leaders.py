@@ -1,6 +1,6 @@
-"""Whose nominations a node follows: leaders drawn by lot, weighted by its own quorum set.
+"""Nomination leaders, drawn pseudorandomly and weighted by the node's own quorum set.
 
-All of it is integers: a weight is a share of 2^64 - 1, rounded up at each level.
+All arithmetic is in integers: a weight is a share of 2^64 - 1, rounded up at each level.
 
 Source: draft-mazieres-dinrg-scp-05, section 3.4; stellar-core ``SCPDriver::getNodeWeight``,
 ``NominationProtocol::updateRoundLeaders``, ``normalizeQSet``.

@@ -1,9 +1,9 @@
-"""One node's side of SCP in a slot: what comes in, judged, handed to nomination and balloting.
+"""An SCP node: checks incoming statements and passes them to nomination and balloting.
 
-It rejects what cannot count (strangers, other slots, insane statements, quorum sets it has not
-learned), ignores what is not newer, and accuses who contradicts itself: every statement is held
-against the latest one of its sender. The newer of two contradicting statements still counts, as in
-stellar-core: safety never rests on catching the sender.
+It rejects unknown senders, other slots, insane statements and unknown quorum sets, and ignores
+statements that are not newer. It compares every statement with its sender's latest, and accuses the
+sender of a contradiction. The newer statement still counts, as in stellar-core: safety never
+depends on catching the sender.
 
 Source: stellar-core ``Slot::processEnvelope``, ``setStateFromEnvelope``.
 """

@@ -1,13 +1,13 @@
 """SCP's nomination: from justified values to one composite candidate for the ballots.
 
-A node votes for its own value only if it is a leader itself, and otherwise follows its leaders,
-which become more with each round; but it votes only for values that are justified. Accepting and
-confirming need no such thing: a v-blocking set or a quorum stands behind the value. Rounds begin
-with the first justified value; what others nominate is taken in from the opening of the slot.
+A node votes for its own value only if it is a leader, and otherwise follows its leaders. Each round
+adds leaders. It votes only for justified values. Accepting and confirming need no justification,
+because a v-blocking set or a quorum backs the value. Rounds begin with the first justified value;
+nominations of others are processed as soon as the slot opens.
 
-A leader of a slot that signs many proposals may leave each node with justified values that no other
-node can justify. Then nobody can follow anybody, and after some rounds each votes for the one value
-that all come to justify as well: that no candidate came. The draft knows no such value.
+A slot leader that signs many proposals may leave each node with values that no other node can
+justify. No node can then follow another. After some rounds, each votes for the one value that all
+eventually justify: that no candidate came. The draft has no such value.
 
 Source: draft-mazieres-dinrg-scp-05, section 3.4; Mazières 2015, section 6.1; stellar-core
 ``NominationProtocol.cpp``.

@@ -1,4 +1,4 @@
-"""Statements of one node in one slot: which are sane, which is newer, which two convict it.
+"""Sanity, order and contradictions of one node's statements in one slot.
 
 Source: draft-mazieres-dinrg-scp-05, sections 3.2 and 3.5 to 3.8; stellar-core ``isStatementSane``,
 ``isNewerStatement``. The rules of `contradicts` are derived from the transitions of `balloting`: no

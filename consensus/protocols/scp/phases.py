@@ -1,4 +1,4 @@
-"""How far the ballots of a slot are, and what the rules keep true of them at each phase.
+"""The phases of balloting, and the invariants of each.
 
 Source: Mazières 2015, section 6.2; the letters are those of `balloting`.
 """

@@ -1,4 +1,4 @@
-"""What a statement of the ballot protocol says, in the four terms that voting needs.
+"""The meaning of a ballot statement, as the four predicates of federated voting.
 
     statement      votes prepare   accepts prepared   votes commit   accepts commit
     PREPARE        b               p, p'              nC .. nH       -

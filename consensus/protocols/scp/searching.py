@@ -1,6 +1,6 @@
-"""Which ballots and counters are worth a vote, by the statements that are held.
+"""The ballots and counters to try, derived from the received statements.
 
-A node need not try every ballot there is: only a statement that is held can make a difference.
+Other ballots cannot change the result, so a node need not try them.
 """
 
 from collections.abc import Callable, Sequence

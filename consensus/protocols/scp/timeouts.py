@@ -1,8 +1,8 @@
-"""How long SCP waits before it tries again: linear in the round, with a cap.
+"""SCP's timeouts: linear in the round, up to a cap.
 
-The draft's ballot timer runs for counter + 1 seconds, stellar-core's for counter seconds. This is
-stellar-core's: both grow beyond any delay, which is all that liveness asks, and the networks that
-our figures are compared with wait a second for their first ballot, not two.
+The draft's ballot timer runs for counter + 1 seconds, stellar-core's for counter seconds. Both
+eventually exceed any delay, which is all that liveness requires. This module follows stellar-core,
+as do the networks that our figures are compared with.
 
 Source: draft-mazieres-dinrg-scp-05, sections 3.4 and 3.6; stellar-core ``computeTimeout``.
 """

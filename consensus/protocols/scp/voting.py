@@ -1,12 +1,10 @@
 """Federated voting over the latest statement of each node.
 
-Most nodes say the same. So the latest statements are kept in groups of equals, each with the bits
-of its senders, and a predicate is asked once for each distinct statement. The plain twin of this
-module stands in the tests.
+Most nodes send the same statement. Equal statements are therefore grouped, with a bit mask of their
+senders, and a predicate is evaluated once per group. The tests have a plain twin of this module.
 
-Most messages change nothing either: one more node says what was too little when it was last asked
-about. So a tally notes how many nodes the answers "no" lacked. Until as many have spoken, or
-something new can be asked, the owner of a tally need not ask again (`Tally.rest`).
+Most messages change no result. A tally therefore notes how many nodes its negative answers lacked.
+Its owner need not ask again until that many have spoken, or there is a new question (`Tally.rest`).
 
 Source: Mazières 2015, section 5; draft-mazieres-dinrg-scp-05, section 3.1; stellar-core
 ``Slot::federatedAccept`` and ``federatedRatify``, ``LocalNode::isQuorum``.

@@ -1,4 +1,4 @@
-"""Who can halt a network and who can split it: the analysis of its quorum sets.
+"""Analysis of quorum sets: which nodes can halt a network, and which can split it.
 
 Build an ``Fbas`` of whom each node trusts and ask: do two disjoint quorums exist
 (``disjoint_quorums``), which sets can agree alone (``minimal_quorums``), which stop the rest by

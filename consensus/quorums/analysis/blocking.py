@@ -1,4 +1,4 @@
-"""Blocking sets: who stops the network when they fail together (loss of liveness).
+"""Blocking sets: nodes whose joint failure halts the network (loss of liveness).
 
 A set blocks when no quorum is left without it: when it hits every quorum. The search decides one
 class of interchangeable nodes after another. It takes a quorum that the present choice does not

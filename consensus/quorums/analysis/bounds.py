@@ -1,7 +1,7 @@
-"""How many nodes a quorum must have at least: the smallest slice of somebody who is in it.
+"""Lower bounds on the size of a quorum, from the smallest slices of its members.
 
-Where every node stands once in a quorum set, its cheapest slice is found by taking the cheapest
-entries at every level. Where a node stands twice, entries share nodes, and nothing is claimed.
+If every node appears once in a quorum set, the cheapest entries at every level give its cheapest
+slice. If a node appears twice, entries overlap and no bound is claimed.
 """
 
 from .trust import Level, TrustStructure, named, satisfied

@@ -1,7 +1,7 @@
 """The solver CP-SAT of OR-tools: the only module that imports it.
 
-Where very many sets are nearly as small as the smallest, it finds a small one soon; the SAT solver,
-which counts up from nothing, then has less to prove. Alone it proves as well.
+If many sets are nearly minimal, CP-SAT finds a small one quickly. The SAT solver, which counts up
+from zero, then has less to prove. CP-SAT can also prove minimality alone.
 """
 
 from collections.abc import Sequence

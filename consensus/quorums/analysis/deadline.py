@@ -1,7 +1,7 @@
-"""When to stop: the caller's word, for this package knows no clock.
+"""Deadlines, which the caller supplies because this package has no clock.
 
-A search asks its deadline at every step. What it then has is said: a family that is not complete,
-or bounds that are proved. A question with no such middle answer raises ``UndecidedError``.
+A search checks its deadline at every step. On expiry it returns an incomplete family or proven
+bounds. A question without a partial answer raises ``UndecidedError``.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Which way to search: in Python alone, or with a solver once that has taken too long."""
+"""Chooses the search engine: pure Python, or a solver once that has taken too long."""
 
 from collections.abc import Callable
 from enum import StrEnum

@@ -1,4 +1,4 @@
-"""The same questions about groups: organisations, countries, whoever fails or lies together.
+"""The same analyses for groups that fail together, such as organisations or countries.
 
 A set of groups blocks when its nodes do, and splits when some of its nodes do; a set of groups can
 agree alone when its nodes hold a quorum. All three only grow with the set, so that one search finds

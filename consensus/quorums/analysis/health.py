@@ -1,4 +1,4 @@
-"""Who stays well when given nodes fail: intact, befouled and intertwined nodes, dispensable sets.
+"""Intact, befouled and intertwined nodes, and dispensable sets, for given faulty nodes.
 
 After Mazières, The Stellar Consensus Protocol (2015), sections 4 and 5. A set is *dispensable* (a
 DSet) when the network enjoys quorum intersection despite it and has a quorum without it. A node is

@@ -1,4 +1,4 @@
-"""Splitting sets: who makes the network disagree when they lie together (loss of safety).
+"""Splitting sets: Byzantine nodes that together can fork the network (loss of safety).
 
 A set splits when, deleted in the sense of Mazières (it satisfies everybody who asks it), it leaves
 two disjoint quorums. More liars do not always split: the larger set may have swallowed one of the

@@ -1,9 +1,9 @@
-"""Which nodes are interchangeable, and families of sets up to that exchange.
+"""Classes of interchangeable nodes, and families of sets up to symmetry.
 
-Two nodes are interchangeable only if every quorum set names them alike *and* their own quorum sets
-are the same; the second half is easily forgotten, and then sets are reported that are none. Within
-such a class only the number of nodes taken matters. A search therefore takes the first k nodes of a
-class, and the result stands for every choice of k: an orbit, counted without being listed.
+Two nodes are interchangeable only if every quorum set names them in the same way *and* their own
+quorum sets are equal. Without the second condition, wrong sets are reported. Within a class only
+the number of chosen nodes matters. A search takes the first k nodes of a class, and the result
+represents an orbit: every choice of k, counted without being listed.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Which library signs and verifies: the only reader of the environment in ``crypto``.
+"""Chooses the signature library. Only this module of ``crypto`` reads the environment.
 
 ``TCLEARN_SIGNATURES`` is ``auto`` (liboqs where it is found, else openssl; the default), ``liboqs``
 or ``openssl``. It chooses for ML-DSA and for the ML-KEM of channels; Ed25519 is always libsodium's.

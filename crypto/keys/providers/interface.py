@@ -1,4 +1,4 @@
-"""What a signature library has to offer to be a provider.
+"""The interface of a signature provider.
 
 A provider gets input whose sizes were checked: seeds of 32 bytes, public keys and signatures of the
 length of their algorithm, contexts of at most 255 bytes. ``None`` is the absence of a context: for

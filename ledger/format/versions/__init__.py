@@ -1,8 +1,8 @@
-"""Every format that a release wrote, each with the little that sets it apart.
+"""Every released ledger format, described by its differences from the current one.
 
-A record says the number of its format. Codecs and rules are those of the format that is written
-now; `Format` holds what an older one did differently, and each has a module here. So a new format
-costs one: what the last one did, in the words of the new.
+Each record states its format number. Codecs and rules implement the current format, and a `Format`
+holds the differences of an older one. A new format therefore needs one module, which describes its
+predecessor in the new terms.
 
     v1   tclearn 0.1.0, commit 3c210e3
     v4   tclearn 0.1.0, commit a3abdcc

@@ -1,4 +1,4 @@
-"""What sets the ledgers of one format apart from those that are written now."""
+"""The differences between one ledger format and the current one."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Format 5: what is written now. Its bytes may change until it is released."""
+"""Format 5, the current one. Its bytes may change until it is released."""
 
 from typing import Final
 

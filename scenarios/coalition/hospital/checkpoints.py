@@ -1,4 +1,4 @@
-"""The exchange of heads and cosignatures between hospitals."""
+"""The exchange of checkpoints and cosignatures between hospitals."""
 
 from collections.abc import Sequence
 from typing import Final

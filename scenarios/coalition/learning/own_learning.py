@@ -7,8 +7,8 @@
     collude(own, honest)                      an attack of hospitals that see all other updates
     check(model, before, patients)            whether a hospital accepts a model
 
-What is handed over are copies. Rules and checks give every hospital the same, or honest ones would
-refuse each other: so they have no chance. Attacks are given a generator.
+The functions receive copies. Rules and checks must be deterministic, or honest hospitals would
+reject each other's results. Attacks receive a random generator.
 """
 
 import inspect

@@ -1,4 +1,4 @@
-"""From the faults of a scenario file to what poisoning hospitals do."""
+"""Converts the faults of a scenario into the attacks of poisoning hospitals."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

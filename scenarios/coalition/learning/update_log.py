@@ -1,6 +1,6 @@
 """The log of submitted updates, with the origin and the outcome of each.
 
-An observer keeps this. No hospital asks it, and nothing of it is in a message, a trace or a ledger.
+Only the observer uses it. It is not part of any message, trace or ledger.
 """
 
 from dataclasses import dataclass, field

@@ -1,12 +1,12 @@
 """Checks the invariants of secure aggregation: confidentiality, and exact sums.
 
-`confidentiality` is judged by what hospitals really show each other, and by what liars have: their
-seeds with everybody, and shares that were dealt to them. An honest update is open to them if all
-its masks are, or if sums that were opened differ in it alone. `opening` compares each total of an
-accepted model with the integers that its authors had trained.
+`confidentiality` uses what hospitals actually reveal, and what Byzantine hospitals hold: their
+pairwise seeds and the shares dealt to them. An honest update is exposed if all its masks are, or if
+recovered sums differ in that update alone. `opening` compares each total of an accepted model with
+the integers that its authors trained.
 
-What was shown before a run was killed is not looked at again when it goes on.
-Source: docs/secure-aggregation.md.
+A resumed run does not check again what was revealed before it was killed. Source:
+docs/secure-aggregation.md.
 """
 
 from collections.abc import Collection, Iterator, Mapping

@@ -1,13 +1,12 @@
 """Detects that a run has stalled: only retransmissions remain.
 
-Where messages can get lost, hospitals repeat themselves until a slot is decided, and SCP draws
-leaders for ever. The rule counts *turns*: a turn is over when all that was scheduled at its
-beginning has happened, every message, timer and computation. Nodes are deterministic, and what one
-has heard before changes nothing in it. So after as many turns without a new word as there are
-instances, and two, there will be none: SCP takes in one more leader in each, and a hospital that is
-behind asks one more peer. Where chance loses messages for good, it takes as many more turns as let
-every repetition through, but for one chance in a million million. No turn counts before the last
-time at which the scenario changes something.
+If messages can be lost, hospitals retransmit until a slot is decided, and SCP draws leaders for
+ever. The rule counts *turns*: a turn ends when every message, timer and computation scheduled at
+its start has happened. Nodes are deterministic and ignore repeated messages. In each turn SCP adds
+a leader, and a lagging hospital asks one more peer. With n instances, no new message can therefore
+follow n + 2 turns without one. With random loss, the rule adds enough turns for every
+retransmission to arrive, except with probability 10^-12. Turns count only after the scenario's last
+scheduled change.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Counts what each instance puts on the network, by what it is for.
+"""Counts the traffic of each instance by purpose.
 
 The network counts by sender and receiver; the sums over both are equal.
 """

@@ -1,1 +1,1 @@
-"""What a hospital holds: for one slot, until it crashes, and for the whole run."""
+"""A hospital's state in three lifetimes: one slot, until a crash, and the whole run."""

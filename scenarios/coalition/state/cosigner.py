@@ -1,8 +1,8 @@
-"""The heads of a hospital's log: signed by it, cosigned by the others, kept beside its ledger.
+"""Signs, cosigns and stores the checkpoints of hospitals' logs.
 
-As an owner, a hospital signs the head of its Merkle log now and then and asks the others to cosign
-it. As a witness, it cosigns a head only if that log still holds what it held when it was cosigned
-last, and remembers that on the disk before the cosignature leaves. Source: C2SP tlog-witness.
+As an owner, a hospital periodically signs a checkpoint of its Merkle log and requests cosignatures.
+As a witness, it cosigns only a checkpoint that extends the last cosigned one, and records that on
+disk before it sends the cosignature. Source: C2SP tlog-witness.
 """
 
 from collections.abc import Mapping, Sequence

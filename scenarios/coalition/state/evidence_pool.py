@@ -1,9 +1,9 @@
 """The evidence that a hospital holds, and the authors that it would quarantine.
 
-A leader that holds such a motion proposes it in the place of a model; the learning goes on with the
-next leader. Everybody judges a notice by itself: evidence by the genesis alone, a quarantine by its
-own verdicts. Nobody helps to exclude an author whose models it has not refused itself, so that a
-few who refuse everything cannot have an honest author quarantined.
+A leader with such a motion proposes it instead of a model, and training continues with the next
+leader. Each hospital checks a notice independently: evidence against the genesis, a quarantine
+against its own verdicts. It supports a quarantine only if it rejected the models itself, so a few
+hospitals that reject everything cannot exclude an honest author.
 """
 
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,7 @@
 """The stored form of a proposal, which must survive a crash of all its voters.
 
-Files that a record will name are kept as blobs, the rest beside what the hospital signed. What is
-read back is checked as if it had just arrived.
+Files that a record will name are stored as blobs, the rest with the hospital's signing state. A
+restored proposal is checked as if it had just arrived.
 """
 
 from collections.abc import Sequence

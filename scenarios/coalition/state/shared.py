@@ -1,4 +1,4 @@
-"""What all hospitals of a run share, and the interface of their observer."""
+"""The state that all hospitals of a run share, and the interface of their observer."""
 
 from collections.abc import Callable
 from dataclasses import dataclass

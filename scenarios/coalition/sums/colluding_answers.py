@@ -1,8 +1,9 @@
 """The answers of colluders who cover for each other in a dispute about masks.
 
-In the order of their names: each waits for those before it, and says of their masks what they say.
-Then it says of its own mask with the next one what makes its own vectors look proven: the truth, if
-it masked what it proved. The last one finds nobody who would back it.
+Colluders answer in the order of their names. Each repeats the claims of its predecessors about
+their shared masks. For its mask with the next colluder, it claims the value that makes its own
+vectors look proven; that value is true if it did not cheat. The last colluder has no partner to
+back it.
 """
 
 from collections.abc import Mapping, Sequence

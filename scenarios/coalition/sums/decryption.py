@@ -1,9 +1,9 @@
-"""How an encrypted sum is opened: by its leader, and by holders of the joint key.
+"""Threshold decryption of a sum, by the leader and the key-share holders.
 
-Every holder checks who signed the encrypted updates, adds them up itself, and gives its part of the
-decryption. What comes out opens the sum of the commitments, or the leader asks other holders, up to
-three times. Parts are flooded with noise, so that nobody can say which of them is false; but who
-takes part whenever a sum does not open, and not when it does, is suspected.
+Every holder verifies the signatures of the encrypted updates, adds them itself, and returns its
+decryption share. If the result does not open the sum of the commitments, the leader asks other
+holders, up to three times. Shares are flooded with noise, so a false one cannot be identified. A
+holder is suspected if it took part in every failed decryption and in no successful one.
 
 Source: docs/secure-aggregation.md.
 """

@@ -1,1 +1,1 @@
-"""What travels between hospitals: messages, signatures, ciphertexts and blocks."""
+"""The data that hospitals exchange: messages, signatures, ciphertexts and blocks."""

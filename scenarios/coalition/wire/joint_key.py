@@ -1,11 +1,11 @@
-"""Updates under a joint key: the keys of a coalition, and what an author makes with its own.
+"""Updates under a threshold key: the coalition's keys, and an author's encryption.
 
-An author proves the norm of its update and encrypts what opens its commitment. Holders of the key
-open the sum (`sum_opening`). A round takes one slot.
+An author proves the norm of its update and encrypts the opening of its commitment. The key holders
+decrypt the sum (`sums.decryption`). A round takes one slot.
 
-This hides single updates from hospitals that follow the protocol, and from nobody else, as
-`crypto.homomorphic.threshold` says. With a single holder, that one can open every update.
-Source: docs/secure-aggregation.md.
+This hides single updates only from hospitals that follow the protocol: see
+`crypto.homomorphic.threshold`. A single holder can decrypt every update. Source:
+docs/secure-aggregation.md.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,4 @@
-"""From drafts and signed statements to blocks: pure functions that every hospital applies alike."""
+"""Builds blocks from drafts and signed statements, by pure functions."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Where a case stands between two rounds, and what a round is made of."""
+"""The state of a case between two rounds, and the parts of a round."""
 
 from collections.abc import Hashable
 from dataclasses import dataclass, field

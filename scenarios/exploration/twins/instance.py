@@ -1,7 +1,7 @@
-"""One instance of a case: the host of every run, played step by step, and set back when asked.
+"""One instance of a case: the runtime's host, stepped and restored on demand.
 
-Time stands still in a step, what the host says is kept for the next round, and its timers run out
-when the round asks for it. What it agrees about are values that it is told.
+No time passes within a step. Messages are kept for the next round, and timers expire when the round
+says so. The values to agree on are assigned.
 
 Nodes are pure, so a step depends only on the state, the time and the inputs. `States` computes each
 step once; the two instances of a hospital share their states.

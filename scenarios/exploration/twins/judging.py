@@ -1,8 +1,8 @@
-"""Which values an instance may decide: what the judging of a run makes of the proposals it heard.
+"""The values that an instance may decide, given the proposals that it has received.
 
-Judging is no part of a case. Every hospital accepts the one candidate of the slot, and a leader
-outside the case has put it into a record for each value. Whoever has heard a proposal may decide
-its value, if `consensus.judging` says so.
+A case does not vary validation. Every hospital accepts the slot's one candidate, and a leader
+outside the case has proposed a record for each value. `consensus.judging` decides whether a
+received proposal justifies its value.
 """
 
 from tclearn.consensus.judging import JudgingNode, Timeouts

@@ -1,15 +1,15 @@
-"""Rounds in which all messages travel at once: a case, played from the opening to the decisions.
+"""Plays a case in lockstep rounds, from the opening of the slot to the decisions.
 
-A round lets every instance take in what reaches it, in the order in which it was said, then lets
-its due timers run out. What is said in a round arrives in the next one; across a cut it waits until
-a round in which sender and receiver are on one side, or is lost (`Pace.loses`). A round lasts a
-part of the protocol's first timeout; one in which nothing arrives anywhere lasts until the next
-timer. After the last cut the network stays whole, every instance hears the proposals that any
-honest one heard (`Pace.free`: from the opening on), and rounds follow until all honest instances
-decided or nothing is left to happen. What it may decide then is for the judging of a run to say.
+In a round, every instance processes its messages in the order sent, and then its due timers expire.
+A message arrives in the next round. Across a partition it waits until sender and receiver are on
+one side, or is lost (`Pace.loses`). A round lasts a fraction of the protocol's first timeout, or
+until the next timer if no message arrives. After the last partition the network heals, and every
+instance receives the proposals that any honest one has (with `Pace.free`, from the start). Rounds
+continue until all honest instances have decided or no events remain. The judging of a run
+determines which values may be decided.
 
-Positions are kept and compared, so that what many cases have in common is played once: their first
-rounds, and everything after they have come to the same configuration on different ways.
+Positions are cached, so common parts of cases are played once: their first rounds, and everything
+after they reach the same configuration.
 """
 
 import gc

@@ -1,4 +1,4 @@
-"""Case after case, in order or drawn by lot, until a violation or a limit."""
+"""Plays cases in order or at random, until a violation or a limit."""
 
 import time
 from collections.abc import Callable, Iterator

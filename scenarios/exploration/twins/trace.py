@@ -1,4 +1,4 @@
-"""A case in words: round by round who is cut from whom, who says what, who decides what."""
+"""Describes a case round by round: partitions, messages and decisions."""
 
 from collections.abc import Iterable, Sequence
 

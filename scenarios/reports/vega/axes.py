@@ -1,4 +1,4 @@
-"""What all charts share in Vega-Lite: axes, colours and symbols."""
+"""Vega-Lite parts that all charts share: axes, colours and symbols."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from math import ceil, floor, log10

@@ -1,4 +1,4 @@
-"""When messages cannot pass: partitions in time, firewalls and adversarial delays in rounds."""
+"""Partitions by time, and firewalls and adversarial delays by round."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

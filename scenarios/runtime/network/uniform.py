@@ -1,10 +1,9 @@
-"""The network of many replications: as the plain one, without a channel for each pair.
+"""A faster network for studies, without a channel for each pair.
 
-`runtime.network.network` gives each direction of each pair a stream and a state of its own. A
-replication of a study lives for a few hundred messages, and opening the channels takes most of its
-time. Here a sender has one stream for all its receivers. What it serves is a complete graph with
-one latency for all links, partitions, and losses that nobody retransmits; everything else is left
-to the plain one.
+`runtime.network.network` gives each direction of each pair its own stream and state. A replication
+sends only a few hundred messages, so opening channels would dominate its time. Here a sender has
+one stream for all receivers. This supports complete graphs with one latency, partitions, and loss
+without retransmission; everything else uses the plain network.
 
 With constant latencies the two give the same runs, event by event; with others, runs of the same
 distribution (`tests/system/test_runtime_uniform_network.py`).

@@ -1,4 +1,4 @@
-"""What every fault knows about itself: whom it affects, when, how, and what it requires."""
+"""The base class of faults: their hospitals, rounds, effects and requirements."""
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass

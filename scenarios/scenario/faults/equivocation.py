@@ -1,7 +1,7 @@
-"""The same statement for other values: what a two-faced node tells the second half of its peers.
+"""Rewrites a statement for the second half of an equivocating node's peers.
 
-A value is exchanged for another one of the slot everywhere in the statement, and what the exchange
-brings out of order is put in order again, so that a receiver cannot tell the copy from an original.
+One value is replaced by another of the slot throughout the statement. Its fields are then sorted
+again, so that a receiver cannot tell the copy from an original.
 """
 
 from collections.abc import Callable, Mapping, Sequence

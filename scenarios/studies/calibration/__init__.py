@@ -1,3 +1,3 @@
-"""How likely a hospital accepts a candidate: measured from real training, for trials without."""
+"""Measures acceptance rates in real training, for use in trials without training."""
 
 __all__ = ["measure", "result"]

@@ -1,7 +1,7 @@
 """Runs a scenario many times, in processes of this machine, and counts the verdicts.
 
-The seed of a run follows from the scenario's and from its number: how many processes there are, and
-which of them is first, changes nothing.
+The seed of a run derives from the scenario's seed and the run's number. The number and the timing
+of processes do not affect the result.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""What was measured, and the file that says it: chances with their intervals, and of what."""
+"""The result of a calibration and its file: probabilities, intervals and their origin."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

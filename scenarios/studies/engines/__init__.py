@@ -1,3 +1,3 @@
-"""Who computes replications: processes of this machine, or a cluster. The results are the same."""
+"""Engines that compute replications: local processes or a cluster, with equal results."""
 
 __all__ = ["choice", "engine", "local"]

@@ -1,7 +1,7 @@
-"""More than one machine: Dask distributed, through its executor of the standard library's form.
+"""The cluster engine: Dask distributed, through its standard executor interface.
 
-The only module that imports it. Without an address it starts a cluster of processes here, which
-costs seconds and gains nothing over the local engine but a trial of this one.
+Only this module imports Dask. Without an address it starts a local cluster, which takes seconds and
+is useful only for trying this engine.
 """
 
 import logging

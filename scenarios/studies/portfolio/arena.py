@@ -1,7 +1,7 @@
-"""The coalition that is attacked: its hospitals, and every way to choose the liars.
+"""The coalition under attack, and every choice of its Byzantine hospitals.
 
-Ways that differ by an exchange of hospitals that nobody can tell apart count once. Hospitals are
-alike if exchanging them changes nobody's quorum set and neither is among the first to lead.
+Symmetric choices count once. Two hospitals are interchangeable if swapping them changes no quorum
+set, and neither is among the first leaders.
 """
 
 from collections.abc import Sequence
