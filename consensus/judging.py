@@ -112,6 +112,9 @@ class JudgingNode:
         """
         slot = self._open
         if type(event) is Receive and slot is not None:  # nearly all of them
+            for counted in slot.verdicts.get(event.sender, ()):
+                if counted is event.statement and event.sender != self._node:
+                    return ()  # a shortcut: after the deadline, all nodes relay all verdicts
             return self._receive(slot, event)
         if isinstance(event, Begin):
             return self._begin(event)

@@ -81,8 +81,8 @@ def _encode(value: Value, depth: int) -> bytes:
         items = [_encode(item, depth + 1) for item in value]
         return _head(_ARRAY, len(items)) + b"".join(items)
     if isinstance(value, (dict, Mapping)):
-        entries = {_encode_key(key): item for key, item in value.items()}
-        pairs = [key + _encode(entries[key], depth + 1) for key in sorted(entries)]
+        keys = (_sorted_few_keys if len(value) < 24 else _sorted_keys)(tuple(value))
+        pairs = [encoded + _encode(value[key], depth + 1) for encoded, key in keys]
         return _head(_MAP, len(pairs)) + b"".join(pairs)
     found = type(value).__name__
     advice = "; hash an integer instead, of millionths for example" if found == "float" else ""
@@ -135,7 +135,13 @@ def _encode_key(key: str) -> bytes:
     return _encode_short_text(key) if len(key) < 24 else _encode_text(key)
 
 
+def _sorted_keys(keys: tuple[str, ...]) -> Sequence[tuple[bytes, str]]:
+    """The keys of a map with their encodings, in the order in which they are written."""
+    return sorted((_encode_key(key), key) for key in keys)
+
+
 _encode_short_text = lru_cache(SHORT_KEYS_MAX)(_encode_text)
+_sorted_few_keys = lru_cache(_sorted_keys)  # records of one kind have the same keys
 
 
 def decode(data: bytes, *, size_max: int = SIZE_MAX) -> Value:

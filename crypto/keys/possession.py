@@ -46,7 +46,8 @@ def check_generated(public_key: PublicKey, node: NodeId) -> None:
     Raises:
         SignatureError: The key is degenerate.
     """
-    if public_key.algorithm in ML_DSA and len(set(public_key.raw[_RHO_SIZE:])) == 1:
+    t1 = public_key.raw[_RHO_SIZE:]
+    if public_key.algorithm in ML_DSA and t1 == t1[:1] * len(t1):
         raise SignatureError(f"expected a generated key, found a degenerate {public_key} of {node}")
 
 

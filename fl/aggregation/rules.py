@@ -11,6 +11,7 @@ import torch
 
 from .sorting import sorted_columns
 
+_BLOCK_COLUMNS: Final = 4096
 _SPREAD_MAX: Final = 1e3
 """Ratio of the largest row to the median one beyond which float32 loses the other distances."""
 
@@ -82,7 +83,7 @@ def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
         weights = 1 / lengths.clamp(min=float(lengths.median()) + 1e-30)
         weights /= weights.sum()
     else:
-        centred = (updates - updates.mean(0)).to(torch.float64)
+        centred = _centred(updates)
         weights = torch.full((len(updates),), 1 / len(updates), dtype=torch.float64)
     products = centred @ centred.T
     for _ in range(steps):
@@ -92,7 +93,7 @@ def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
         least = 1e-6 * float(distances.median()) + 1e-30
         weights = 1 / distances.clamp(min=least)
         weights /= weights.sum()
-    return (weights @ updates.to(torch.float64)).to(torch.float32)
+    return (weights @ centred.copy_(updates)).to(torch.float32)  # reuses the float64 memory
 
 
 def centred_clipping(
@@ -148,6 +149,15 @@ def squared_distances(updates: torch.Tensor) -> torch.Tensor:
     squares = products.diagonal()
     distances = (squares[:, None] + squares[None, :] - 2 * products).clamp(min=0)
     return distances.fill_diagonal_(0)
+
+
+def _centred(updates: torch.Tensor) -> torch.Tensor:
+    """Return ``(updates - updates.mean(0)).double()``, in blocks that stay in the CPU's cache."""
+    centre, centred = updates.mean(0), torch.empty_like(updates, dtype=torch.float64)
+    for start in range(0, len(centre), _BLOCK_COLUMNS):
+        block = slice(start, start + _BLOCK_COLUMNS)
+        centred[:, block] = updates[:, block] - centre[block]
+    return centred
 
 
 def _has_outlier(updates: torch.Tensor) -> bool:

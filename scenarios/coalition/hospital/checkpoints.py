@@ -1,6 +1,7 @@
 """The exchange of checkpoints and cosignatures between hospitals."""
 
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Final
 
 from tclearn.crypto.errors import MerkleError
@@ -24,6 +25,7 @@ class CosigningExchange:
     def __init__(self, mine: Incarnation) -> None:
         self._mine = mine
         self._cosigner = mine.cosigner
+        self._instances_of = lru_cache(len(mine.config.peers))(mine.config.instances_of)
 
     def publish(self) -> Effects:
         """Sign a checkpoint of our log if one is due; `ask` follows when it is signed."""
@@ -46,11 +48,11 @@ class CosigningExchange:
     @handles(HeadMessage, CosignatureMessage)
     def _receive(self, _: str, message: HeadMessage | CosignatureMessage) -> Effects:
         """Answer as a witness, or take a witness' answer in."""
-        mine = self._mine
-        if mine.node not in mine.replica.state.logs:
+        mine, state = self._mine, self._mine.replica.state
+        if mine.node not in state.members.nodes and mine.node not in state.logs:
             return ()
         author = message.owner if isinstance(message, HeadMessage) else message.witness
-        places = mine.config.instances_of(author)
+        places = self._instances_of(author)
         try:
             if isinstance(message, CosignatureMessage):
                 return self.ask(places) if self._cosigner.receive(message) else ()

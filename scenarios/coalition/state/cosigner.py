@@ -33,6 +33,8 @@ _NO_ROOT = Digest(bytes(32))
 
 _verify_owner = lru_cache(maxsize=256)(verify_cosignature)
 """Every witness verifies the same signature of an owner; the program does it once."""
+_consistency_proof = lru_cache(maxsize=1)(consistency_proof)
+"""An owner asks its witnesses in turn, and most need the same proof."""
 
 
 class Cosigner:
@@ -119,7 +121,7 @@ class Cosigner:
         head, old_size = self._head, self._acknowledged.get(witness, 0)
         if head is None or witness in self._cosignatures or not 0 <= old_size <= head.size:
             return None
-        proof = consistency_proof(leaves[: head.size], old_size) if old_size else []
+        proof = _consistency_proof(tuple(leaves[: head.size]), old_size) if old_size else []
         return HeadMessage(self._node, head, self._cosignatures[self._node], old_size, tuple(proof))
 
     def receive(self, answer: CosignatureMessage) -> bool:
