@@ -1,4 +1,4 @@
-"""Two adversaries with a memory: one that lies with all that it holds, one that hunts leaders."""
+"""Two stateful adversaries: one equivocates, the other silences each leader."""
 
 from dataclasses import replace
 
@@ -6,7 +6,7 @@ from tclearn.adversaries import Corrupt, Heard, Release, Send, Speaks, Start
 
 
 class Adversary:
-    """Holds the first leaders, and has them show each half of the others another value."""
+    """Corrupts the first leaders, which send each half of the others a different value."""
 
     def __init__(self, coalition):
         self.held = coalition.hospitals[: coalition.budget]
@@ -14,7 +14,7 @@ class Adversary:
         self.near, self.far = (*self.held, *others[::2]), others[1::2]
 
     def step(self, event):
-        """Take an event in, and return moves."""
+        """Handle an event, and return moves."""
         match event:
             case Start():
                 return [Corrupt(each) for each in self.held]
@@ -28,14 +28,14 @@ class Adversary:
 
 
 class Hunter:
-    """Holds one hospital at a time: whoever leads next, which then says nothing."""
+    """Corrupts one hospital at a time, the next leader, and silences it."""
 
     def __init__(self, coalition):
         self.hospitals = coalition.hospitals
         self.turn = 0
 
     def step(self, event):
-        """Take an event in, and return moves."""
+        """Handle an event, and return moves."""
         match event:
             case Start():
                 return [Corrupt(self.hospitals[0])]
@@ -46,5 +46,5 @@ class Hunter:
         return []
 
     def leader(self):
-        """Who leads the round that it waits for."""
+        """The leader of the awaited round."""
         return self.hospitals[self.turn % len(self.hospitals)]

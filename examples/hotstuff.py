@@ -22,17 +22,17 @@ NEXT = {"prepare": "pre-commit", "pre-commit": "commit"}
 
 
 class Protocol:
-    """One hospital's side of it."""
+    """The protocol state of one hospital."""
 
     def __init__(self, me):
         self.me = me
 
     def step(self, event):
-        """Take an input in, and return what is to be done."""
+        """Handle an input, and return the outputs."""
         match event:
             case Begin():
                 self.slot, self.first = event.slot, self.me.hospitals.index(event.leader)
-                self.justified = []  # what this hospital may decide
+                self.justified = []  # values that may be decided
                 self.said = {}  # (phase, view) to {hospital: its first message}
                 self.mine = set()  # what this hospital has said: phase and view
                 self.high = self.locked = NOTHING  # the last quorum of prepare, of pre-commit
@@ -44,7 +44,7 @@ class Protocol:
                 self.take(sender, said)
             case TimerExpired(timer=view) if not self.decided and int(view) == self.view:
                 return self.enter(self.view + 1)
-            case Recall(statements=mine):  # what was signed before a crash binds
+            case Recall(statements=mine):  # statements signed before a crash
                 for said in mine:
                     self.take(self.me.name, said)
                     self.mine.add((said.phase, said.round))
@@ -54,7 +54,7 @@ class Protocol:
         return self.look()
 
     def leader(self, view):
-        """Who proposes in a view."""
+        """The proposer of a view."""
         return self.me.hospitals[(self.first + view) % len(self.me.hospitals)]
 
     def enter(self, view):
@@ -64,11 +64,11 @@ class Protocol:
         return (timer, *self.say("new-view", self.high[1], self.high[0]), *self.look())
 
     def take(self, sender, said):
-        """Take a message in: of each phase and view the first one of a hospital counts."""
+        """Record a hospital's first message of each phase and view."""
         self.said.setdefault((said.phase, said.round), {}).setdefault(sender, said)
 
     def votes(self, phase, view, value):
-        """Who says this of a value, and what they say."""
+        """The matching messages for a value, with their senders."""
         heard = self.said.get((phase, view), {})
         return [(node, said) for node, said in heard.items() if said.value == value]
 
@@ -77,7 +77,7 @@ class Protocol:
         return self.me.convinced(node for node, _ in self.votes(phase, view, value))
 
     def say(self, phase, value, *more):
-        """Say something once in a view; a proposal brings the votes along that it rests on."""
+        """Send a message once per view; a proposal carries its supporting votes."""
         if (phase, self.view) in self.mine:
             return ()
         self.mine.add((phase, self.view))
@@ -86,7 +86,7 @@ class Protocol:
         return say(said, *(self.votes("prepare", more[0], value) if more and more[0] >= 0 else ()))
 
     def look(self):
-        """Do what can be done until nothing can."""
+        """Apply the rules until none applies."""
         outputs = []
         while not self.decided and (found := self.on_votes() or self.on_leader()):
             outputs += found

@@ -1,4 +1,4 @@
-"""A rule, an attack and a check: what hospitals make of their updates, and what one may hand in."""
+"""A custom aggregation rule, attacks, and a check of candidates."""
 
 
 def combine(updates, faulty):
@@ -23,5 +23,5 @@ def check(model, before, patients):
 
 
 def mislabelled(features, labels, chance):
-    """Call everybody ill whose first value is high: an attack on the data of a hospital."""
+    """Poison the data: label every patient with a high first feature as ill."""
     return features, labels.where(features[:, 0] < 1, labels.max())

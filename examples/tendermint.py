@@ -20,18 +20,18 @@ NEVER = -1
 
 
 class Protocol:
-    """One hospital's side of it."""
+    """The protocol state of one hospital."""
 
     def __init__(self, me):
         self.me = me
 
     def step(self, event):
-        """Take an input in, and return what is to be done."""
+        """Handle an input, and return the outputs."""
         match event:
             case Begin():
                 self.slot, self.round, self.phase = event.slot, NEVER, ""
                 self.first = self.me.hospitals.index(event.leader)
-                self.justified = []  # what this hospital may decide
+                self.justified = []  # values that may be decided
                 self.locked = self.valid = (NEVER, None)  # a round, and what was committed in it
                 self.said = {}  # (phase, round) to {hospital: its first message}
                 self.done = set()  # what is done once in a round
@@ -49,7 +49,7 @@ class Protocol:
                 return self.recall(mine)
 
     def proposer(self, number):
-        """Who proposes in a round."""
+        """The proposer of a round."""
         return self.me.hospitals[(self.first + number) % len(self.me.hospitals)]
 
     def enter(self, number):
@@ -66,7 +66,7 @@ class Protocol:
         return self.once("propose", lambda: self.say("proposal", value, since))
 
     def wait(self, phase):
-        """Let a phase of this round take so long; later rounds take longer."""
+        """Set the timeout of a phase; it grows with the round."""
         delay_us = self.me.wait_us * (self.round + 1)
         return (SetTimer(self.slot, f"{phase} {self.round}", delay_us),)
 
@@ -81,7 +81,7 @@ class Protocol:
         return ()
 
     def say(self, phase, value, *more):
-        """Say something to all, and take it in like what others say."""
+        """Broadcast a message, and process it like a received one."""
         said = Message(self.slot, phase, self.round, value, more)
         return say(said) + self.take(self.me.name, said)
 
@@ -91,12 +91,12 @@ class Protocol:
         return self.say(phase, value)
 
     def take(self, sender, said):
-        """Take a message in: of each phase and round the first one of a hospital counts."""
+        """Record a hospital's first message of each phase and round."""
         self.said.setdefault((said.phase, said.round), {}).setdefault(sender, said)
         return self.look()
 
     def recall(self, mine):
-        """Go on after a crash: what was signed binds, the lock above all."""
+        """Recover after a crash: restore the signed messages and the lock."""
         for said in mine:
             self.said.setdefault((said.phase, said.round), {})[self.me.name] = said
             if said.phase == "proposal":
@@ -160,7 +160,7 @@ class Protocol:
         return self.vote("commit", value)
 
     def on_votes(self):
-        """See that a round comes to nothing (lines 34, 35 and 44 to 48)."""
+        """Handle a round without a decision (lines 34, 35 and 44 to 48)."""
         if self.phase == "prevote" and self.quorum("prevote", self.round, None):
             return self.vote("commit", None)
         if self.phase == "prevote" and self.quorum("prevote", self.round):

@@ -80,8 +80,8 @@ def four_squares(stream: Stream, total: int) -> tuple[int, int, int, int]:
     """Return a random representation of ``total`` as a sum of four squares, with random signs.
 
     Every integer from 0 has one (Lagrange). A multiple of 4^k that is not one of 4^(k + 1) is
-    represented by 2^k times the squares for the rest: of 2 * 4^k there are but 24 representations,
-    and chance would search for them for minutes. The rest has more than it is large.
+    represented by 2^k times the squares for the rest: 2 * 4^k has only 24 representations, and a
+    random search for them would take minutes. The rest, m, has more than m representations.
     """
     if total and total % 4 == 0:
         a, b, c, d = four_squares(stream, total // 4)

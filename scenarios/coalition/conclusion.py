@@ -119,7 +119,7 @@ def _reason(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> s
             limit = format_duration(scenario.time_limit_us)
             return f"time limit of {limit} reached; no progress since {since}"
         case Ending.STALLED:
-            return f"stalled: only repetitions were left; no progress since {since}"
+            return f"stalled: only retransmissions remained; no progress since {since}"
         case Ending.FINISHED | Ending.INTERRUPTED:
             return ""
 

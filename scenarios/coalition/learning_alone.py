@@ -53,18 +53,18 @@ def why_not(scenario: Scenario) -> str | None:
     """Return what of a scenario is more than learning; None where nothing is."""
     protocol = scenario.protocol
     if protocol.name == "authority" or protocol.rule == "quorum-sets":
-        return "protocol: who decides takes more than a count of verdicts"
+        return "protocol: these quorum sets need more than a count of verdicts"
     section = scenario.protection
     if scenario.makes_keys or (section is not None and section.encrypts):
-        return "protection: keys are made and hidden updates are added up in whole runs"
+        return "protection: key exchange and secure aggregation need a full run"
     if scenario.proof is not None:
-        return "proof: norms are proven in whole runs"
+        return "proof: norm proofs need a full run"
     if scenario.recall is not None:
         return "recall: recalls are put to the vote in whole runs"
     if scenario.review is not None:
-        return "review: data are put to the vote in whole runs"
+        return "review: votes on data need a full run"
     if scenario.notices:
-        return "notices: they are put to the vote in whole runs"
+        return "notices: votes on them need a full run"
     if scenario.network.loses:
         return "network: messages are lost"
     for index, fault in enumerate(scenario.faults):

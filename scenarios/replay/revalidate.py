@@ -248,7 +248,7 @@ class _Replica:
             if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate):
                 self._bars = self._cache.raised(self._bars, core.body)
         except (BlobError, WeightsError):
-            reason = f"the model in force from height {core.height} on cannot be read"
+            reason = f"the current model from height {core.height} on cannot be read"
             self._stop(core.height + 1, reason)
             return False
         return True

@@ -142,7 +142,7 @@ def gather(
             _take(event, number, kinds, slots, wanted, loose)
     except (KeyError, TypeError, ValueError) as error:
         raise ReportError(
-            f"the trace of the run is damaged: an event has no {error} of the kind it should"
+            f"the trace of the run is damaged: an event has no {error} of the expected type"
         ) from None
     missing = [slot for slot in asked if slot not in wanted.seen]
     if missing:

@@ -208,7 +208,7 @@ def test_a_quarantine_for_what_another_put_forward_violates_accountability(
         watch.appended("h1", block, 7)
     finding = watch.findings(still_running=True)[Invariant.ACCOUNTABILITY]
     assert finding.status is Status.VIOLATED
-    assert "which it did not make and put forward alone" in finding.reason
+    assert "which it did not train and propose alone" in finding.reason
 
 
 def test_termination_is_undecided_while_something_may_still_happen() -> None:
@@ -227,7 +227,7 @@ def test_a_majority_that_stands_still_says_what_it_never_promised() -> None:
         watch = checker(Forge(protocol=protocol), Forge(protocol=protocol).genesis(), {})
         finding = watch.findings(still_running=False)[Invariant.TERMINATION]
         assert finding.status is Status.VIOLATED
-        assert ("nobody votes again" in finding.reason) is (protocol == "majority")
+        assert ("no second vote" in finding.reason) is (protocol == "majority")
 
 
 def test_the_first_violation_is_the_one_reported() -> None:

@@ -85,7 +85,7 @@ def test_a_run_without_a_quorum_is_over_long_before_its_time_limit(
     assert found.verdicts["termination"] == ("undecided" if stalls else "violated")
     if stalls:
         assert outcome.ending is Ending.STALLED
-        assert outcome.reason.startswith("stalled: only repetitions were left")
+        assert outcome.reason.startswith("stalled: only retransmissions remained")
     assert outcome.time_us < 3_000_000_000
     assert outcome.event_count < 20_000
 

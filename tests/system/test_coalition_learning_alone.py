@@ -113,10 +113,10 @@ def test_so_it_is_in_the_library(name: str) -> None:
     ("name", "sentence"),
     [
         ("framed-hospital", "faults.0: 'frame' is a fault of messages or proofs"),
-        ("masked-round", "protection: keys are made and hidden updates are added up in whole runs"),
-        ("norm-proof", "proof: norms are proven in whole runs"),
-        ("contained", "notices: they are put to the vote in whole runs"),
-        ("authority-lies", "protocol: who decides takes more than a count of verdicts"),
+        ("masked-round", "protection: key exchange and secure aggregation need a full run"),
+        ("norm-proof", "proof: norm proofs need a full run"),
+        ("contained", "notices: votes on them need a full run"),
+        ("authority-lies", "protocol: these quorum sets need more than a count of verdicts"),
     ],
 )
 def test_what_is_more_than_learning_is_named(name: str, sentence: str) -> None:

@@ -354,7 +354,7 @@ def test_what_a_crash_left_of_a_write_is_cut_off_with_a_word(
     found = run(tmp_path, faults=[crash("hospital-2", 400_000, 900_000)])
     check_harmless(found)
     reasons = [line["reason"] for line in found.lines("refuse", "hospital-2")]
-    assert f"{len(left)} bytes that a crash left of a write to its own ledger: cut off" in reasons
+    assert f"{len(left)} bytes of a torn write to its own ledger: cut off" in reasons
     assert found.report.judgement is Judgement.VALID
 
 

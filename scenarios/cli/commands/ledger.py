@@ -170,9 +170,7 @@ def prove(
     path = out or Path(f"{folder.name}-{height}.tlog-proof")
     record = path.with_suffix(".record")
     if path == record:
-        raise StoreError(
-            f"{path} is what the record beside the proof is called; give another --out"
-        )
+        raise StoreError(f"{path} is the name of the proof's record file; give another --out")
     write_new({path: format_proof(proof_file(included, note)), record: payload})
     signers = len(note.cosignatures)
     data = {

@@ -128,7 +128,7 @@ class Hospital:
         self._earlier_signature_count = self.signature_count
         self._incarnate()
         if cut := self.replica.cut_bytes:
-            reason = f"{cut} bytes that a crash left of a write to its own ledger: cut off"
+            reason = f"{cut} bytes of a torn write to its own ledger: cut off"
             self._mine.note("refuse", **{"from": self.node, "reason": reason})
 
     def stop(self) -> None:

@@ -44,8 +44,8 @@ from ..learning.poisoning import Poisoning
 from .defences import DefenceLog
 from .lost_rounds import LostRounds, Outages
 
-_AT_REST = "nothing is left to happen"
-_VOTED_ONCE = " (under majority nobody votes again, so that split votes decide nothing)"
+_AT_REST = "no events remain"
+_VOTED_ONCE = " (majority has no second vote, so a split vote is never resolved)"
 """What that protocol never promised: ADR 0003."""
 
 _JUDGED = tuple(invariant for invariant in Invariant if invariant not in CONDITIONAL)
@@ -53,7 +53,7 @@ _JUDGED = tuple(invariant for invariant in Invariant if invariant not in CONDITI
 
 _HELD: Mapping[Invariant, str] = {
     Invariant.AGREEMENT: "no two honest hospitals recorded different blocks at one height",
-    Invariant.VALIDITY: "every outcome was justified by an honest hospital's own judgement",
+    Invariant.VALIDITY: "every outcome is supported by an honest hospital's validation",
     Invariant.CHAIN: "every honest replica is one unbroken chain",
     Invariant.CONTAINMENT: "no poisoned update is part of an accepted model",
     Invariant.ACCOUNTABILITY: "no evidence convicts an honest hospital",
@@ -163,7 +163,7 @@ class InvariantChecker:
             return self._convict(evidence, time_us)
         except Violation as violation:
             if instance in self._honest:
-                reason = f"a hospital accused another of what is no evidence: {violation}"
+                reason = f"a hospital accused another with invalid evidence: {violation}"
                 self._violate(Invariant.ACCOUNTABILITY, reason, time_us)
             return None
 
@@ -199,7 +199,7 @@ class InvariantChecker:
         """What is said of messages that no evidence can be about."""
         names = ", ".join(sorted(self.excluded - self.convicted, key=natural))
         by_own_rule = f", though the protocol's own rule excludes what {names} said"
-        return f"; of messages that grow the ledger convicts nobody{by_own_rule if names else ''}"
+        return f"; the ledger takes no Growing messages as evidence{by_own_rule if names else ''}"
 
     def _termination(self, why: str | None) -> Finding:
         late = sorted(each for each in self._correct if not self._chains[each].ended)
@@ -291,7 +291,7 @@ class InvariantChecker:
             ):
                 refusers = self._refused_updates.get((core.slot, refusal_of(node)), set())
             case _:
-                return f"{where}, which it did not make and put forward alone"
+                return f"{where}, which it did not train and propose alone"
         refusers = refusers & self._blameless
         trusted = self._longest.trust_at(core.slot).quorum_sets
         judges = self._blameless & trusted.keys()
@@ -324,7 +324,7 @@ class InvariantChecker:
         if not voted or (judgement is not None and judgement not in self._judged):
             reason = (
                 f"{instance} recorded at height {core.height} a block of type {core.type} that no "
-                "honest hospital's own judgement led to"
+                "honest hospital's validation supports"
             )
             self._violate(Invariant.VALIDITY, reason, time_us)
 

@@ -162,7 +162,7 @@ tclearn.animation = (() => {
     const marks = hospitalMarks(places);
     const roles = tclearn.data("kind-roles");
     const canvas = make("canvas", { "aria-hidden": "true" });
-    const drawing = svg("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: "img", "aria-label": "Hospitals on a circle; what each has come to is told beside it" },
+    const drawing = svg("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: "img", "aria-label": "Hospitals on a circle; each is labelled with its state" },
       ...marks.map((each) => each.mark));
     const stage = make("div", { class: places.length > LEVEL_MAX ? "stage crowded" : "stage" }, canvas, drawing);
     const chooser = make("select", { id: "slot-choice" }, ...data.slots.map((slot, i) => make("option", { value: i },
@@ -209,7 +209,7 @@ tclearn.animation = (() => {
       duration = Math.max(8, Math.min(40, 6 + slot.events.length * 0.06));
       drawLegend();
       view.note.textContent = (time.squeezed ? "Pauses in which nothing happens are played fast. " : "")
-        + (scene.sendings.some((each) => each.size === 0) ? "A hollow dot is a message whose sending is not in the trace: its way is drawn with the usual flight time." : "");
+        + (scene.sendings.some((each) => each.size === 0) ? "A hollow dot is a message whose sending is not in the trace: it is drawn with the usual flight time." : "");
       seek(0);
     }
 
