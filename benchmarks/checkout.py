@@ -1,0 +1,82 @@
+"""Runs commands with the sources of a checkout, and measures what they use."""
+
+import argparse
+import json
+import os
+import random
+import subprocess
+import sys
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+ROOT: Final = Path(__file__).resolve().parents[1]
+_RSS_UNIT_BYTES: Final = 1 if sys.platform == "darwin" else 1024
+
+
+@dataclass(frozen=True, slots=True)
+class Usage:
+    """What a command and its child processes used."""
+
+    cpu_s: float
+    """User and system time."""
+    peak_mb: float
+    """Resident memory of the largest process."""
+    output: str
+    """Its stdout."""
+
+
+def python(checkout: Path, *words: str | Path) -> Usage:
+    """Run Python in an empty folder, with cached bytecode as an installation has it."""
+    variables = {**os.environ, "PYTHONPATH": str(checkout), "PYTHONDONTWRITEBYTECODE": ""}
+    with (
+        TemporaryDirectory() as folder,
+        subprocess.Popen(
+            [sys.executable, *words], cwd=folder, env=variables, stdout=subprocess.PIPE, text=True
+        ) as process,
+    ):
+        assert process.stdout is not None
+        output = process.stdout.read()
+        _, status, used = os.wait4(process.pid, 0)
+    if status:
+        sys.exit(f"{output}\n{checkout}: failed: python {' '.join(map(str, words))}")
+    return Usage(used.ru_utime + used.ru_stime, used.ru_maxrss * _RSS_UNIT_BYTES / 1e6, output)
+
+
+def tclearn(checkout: Path, *words: str | Path) -> Usage:
+    """Run a command of tclearn."""
+    return python(checkout, "-c", "import tclearn; tclearn.main()", *words)
+
+
+def write_scenario(folder: Path, keys: Mapping[str, object], rows: int = 6_000) -> Path:
+    """Write a scenario with a synthetic table of 30 features, enough for 100 hospitals."""
+    draw, table = random.Random(0), folder / "table.csv"  # noqa: S311 (synthetic data)
+    with table.open("w") as file:
+        print(*(f"x{column}" for column in range(30)), "outcome", sep=",", file=file)
+        for row in range(rows):
+            values = (f"{draw.gauss(row % 2, 2):.2f}" for _ in range(30))
+            print(*values, row % 2, sep=",", file=file)
+    scenario = {
+        "scenario": "speed",
+        "data": {"source": table.name, "label": "outcome"},
+        "model": {"kind": "logistic"},
+        "protocol": {"name": "majority"},
+        **keys,
+    }
+    path = folder / "speed.yaml"
+    path.write_text(json.dumps(scenario))
+    return path
+
+
+def existing_folder(text: str) -> Path:
+    """Read a folder from the command line."""
+    if not Path(text).is_dir():
+        raise argparse.ArgumentTypeError(f"{text} is not a folder")
+    return Path(text).resolve()
+
+
+def megabytes(folder: Path) -> float:
+    """The size of all files in a folder."""
+    return sum(path.stat().st_size for path in folder.rglob("*") if path.is_file()) / 1e6
