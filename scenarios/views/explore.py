@@ -186,8 +186,8 @@ class ExplorationView:
                 f"ballot, {runs.undecided:,} without a decision"
             )
             yield (
-                f"  {runs.states:,} states and {runs.transitions:,} transitions; {runs.novel:,} "
-                f"runs reached new ones, most recently run {runs.last_novel:,}"
+                f"  coverage: states {runs.states:,}, transitions {runs.transitions:,}; grew in "
+                f"{runs.novel:,} of the runs, last in run {runs.last_novel:,}"
             )
         if (steps := done.systematic) is not None:
             cases = f"all {Decimal(steps.cases):.3g}" if steps.complete else "some of the"

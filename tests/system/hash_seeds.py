@@ -26,6 +26,7 @@ from tclearn.fl.training.spec import TrainingSpec
 from tclearn.scenarios.agreement.minimise import trace_lines
 from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial, trial_of
 from tclearn.scenarios.exploration.limits import Limit
+from tclearn.scenarios.exploration.schedules.attacker import prepare_testbed
 from tclearn.scenarios.runtime.network.cuts import disturbances_of
 from tclearn.scenarios.runtime.network.network import RoutedNetwork
 from tclearn.scenarios.runtime.network.topology import Routes, build
@@ -34,6 +35,7 @@ from tclearn.scenarios.scenario.network import NetworkSection
 from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.studies.replication import full_row, protocol_row
 from tests.product.program import one_object, tclearn
+from tests.system.test_exploration_guided import attacked
 from tests.system.test_exploration_search import explored, system
 from tests.system.trials import MINUTE_US, coalition, faults
 
@@ -120,7 +122,8 @@ def exploration() -> object:
     _, sound = explored(system("scp", 4), 1, 2, Limit(cases=10))
     assert "Property.AGREEMENT" in repr(broken.found)
     counts = [(each.coverage.size, each.coverage.explored) for each in (broken, sound)]
-    return [repr(broken.found), counts]
+    run, coverage = attacked(prepare_testbed(system("scp", 4)), 1, 15)
+    return [repr(broken.found), counts, str(run.schedule()), repr(coverage)]
 
 
 def rows() -> object:

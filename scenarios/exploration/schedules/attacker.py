@@ -263,8 +263,8 @@ def _sample_messages(system: System) -> list[OwnStatement]:
     """The messages that a user's protocol sends in some runs without liars."""
     testbed, count = Testbed(system), len(system.hospitals)
     chance = Random(0)  # noqa: S311 (no secret; fixed, so that ids do not depend on the seed)
-    for _ in range(max(2, _SAMPLING_WORK // count**2)):
-        with suppress(OwnCodeError):  # the search meets it again, and reports it with a schedule
+    with suppress(OwnCodeError):  # the search meets it again, and reports it with a schedule
+        for _ in range(max(2, _SAMPLING_WORK // count**2)):
             run = execute(testbed, Schedule(draw_setup(count, 0, chance)))
             for _ in range(3):
                 Episode(run, chance).play()
