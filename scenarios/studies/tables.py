@@ -8,7 +8,7 @@ from ..text.parts import Part, Span, Table, Text, bad, dim, expectation, good, u
 from ..text.shell import command_line, shell_word
 from ..text.words import or_dash
 from .axes import named
-from .measures import MEASURES, baselines_in
+from .measures import MEASURES, SAFETY, baselines_in
 
 VIOLATION_COUNT_MAX = 8
 """The most cells with violations that are named."""
@@ -94,7 +94,8 @@ def _attacks(results: Mapping[str, Any]) -> Iterator[Part]:
     ]
     if not tried:
         return
-    names = [name for name in tried[0][0] if len({str(axes[name]) for axes, _ in tried}) > 1]
+    safety = [each for each in results["thresholds"] if each["of"] in SAFETY]
+    names = [name for name in tried[0][0] if len({str(each["axes"][name]) for each in safety}) > 1]
     guided = _GUIDED if any(probe["guided"] for _, probe in tried) else {}
     rows = [
         (

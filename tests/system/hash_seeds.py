@@ -16,9 +16,8 @@ from typing import Any
 import numpy as np
 import simpy
 
-import tclearn.fl.cohort
 from tclearn.crypto.digest import sha256
-from tclearn.fl.cohort import Dirichlet, Samples, samples_digest
+from tclearn.fl.cohort import Dirichlet, Samples, breast_cancer, samples_digest, split
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
@@ -143,8 +142,8 @@ def rows() -> object:
 
 
 def division() -> object:
-    cohort = tclearn.fl.cohort.split(
-        tclearn.fl.cohort.breast_cancer(),
+    cohort = split(
+        breast_cancer(),
         5,
         Dirichlet(0.5),
         global_ppm=200_000,

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from tclearn.consensus.protocols.scp.timeouts import BALLOT_TIMER
+from tclearn.consensus.protocols.scp import BALLOT_TIMER
 from tclearn.consensus.statements import (
     Ballot,
     BallotStatement,
