@@ -1,7 +1,7 @@
 """A short seed stretched to as many bytes as are needed: AES-256 in counter mode.
 
 Five to ten times as fast as SHAKE-256 where the processor has AES instructions, as nearly all have.
-A seed serves one purpose: whoever needs two streams derives two seeds.
+A seed serves one purpose: two streams need two derived seeds.
 
 Source: NIST SP 800-38A, section 6.5 (CTR); the counter starts at zero.
 """

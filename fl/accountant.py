@@ -2,7 +2,7 @@
 
 The only importer of dp-accounting. Epsilon is what the privacy loss distribution of sampled
 Gaussian noise gives (Koskela, Jälkö and Honkela, "Computing tight differential privacy guarantees
-using FFT", 2020), for a row, or a hospital, that is there or leaves nothing in its place.
+using FFT", 2020), for a row, or a hospital, that is present or contributes zero.
 """
 
 from __future__ import annotations

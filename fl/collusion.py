@@ -1,10 +1,10 @@
 """Attacks of colluders who see every honest update of the round: the literature's worst case.
 
-Each is a function of what they see to the one update that all colluders hand in. Sources: Baruch,
-Baruch and Goldberg, "A little is enough", 2019; Xie, Koyejo and Gupta, "Fall of empires" (inner
-product), 2019; Shejwalkar and Houmansadr, "Manipulating the Byzantine" (min-max), 2021;
-Karimireddy, He and Jaggi, "Byzantine-robust learning on heterogeneous datasets" (mimic), 2022.
-`within` is the attacker who has read our rules.
+Each maps the observed updates to the one update that all colluders submit. Sources: Baruch, Baruch
+and Goldberg, "A little is enough", 2019; Xie, Koyejo and Gupta, "Fall of empires" (inner product),
+2019; Shejwalkar and Houmansadr, "Manipulating the Byzantine" (min-max), 2021; Karimireddy, He and
+Jaggi, "Byzantine-robust learning on heterogeneous datasets" (mimic), 2022. `within` is the adaptive
+attacker, who knows our rules.
 """
 
 from collections.abc import Callable

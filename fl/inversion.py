@@ -2,10 +2,10 @@
 
 The first layer is dense. Its weights change by a sum over patients of error times features, its
 biases by the sum of the errors: their quotient, unit by unit, is a mean of patients, and of a
-single patient it is that patient. A rectifier that only one of a batch switches on singles him out.
-Source: Phong et al., "Privacy-preserving deep learning via additively homomorphic encryption",
-2018. Attacks that search for patients (Zhu, Liu and Han, "Deep leakage from gradients", 2019) find
-more; they are not here.
+single patient it is that patient. A rectifier that only one of a batch switches on isolates that
+patient. Source: Phong et al., "Privacy-preserving deep learning via additively homomorphic
+encryption", 2018. Attacks that search for patients (Zhu, Liu and Han, "Deep leakage from
+gradients", 2019) find more; they are not here.
 """
 
 import torch

@@ -6,9 +6,9 @@ choose is fixed,
 
     F_r(V_1..V_R | V_y) = a_r^T (V_y + sum_k c_k V_k) b_r      mod p,   r = 1..4
 
-is linear, and F(x | y) = a^T z b: the response z stands in the proof. (A challenge is its own image
-under sigma, so <c v, b> = <v, c b>, and only b is multiplied.) Of a difference that is not zero
-each F_r is zero with a probability of at most 2/p, all four with 2^-124 (Schwartz-Zippel).
+is linear, and F(x | y) = a^T z b: the response z is part of the proof. (A challenge is its own
+image under sigma, so <c v, b> = <v, c b>, and only b is multiplied.) Of a difference that is not
+zero each F_r is zero with a probability of at most 2/p, all four with 2^-124 (Schwartz-Zippel).
 
 Products are those of 16-bit limbs in double precision: every partial sum is an integer below 2^53,
 so that the result is exact whatever the order of summation.

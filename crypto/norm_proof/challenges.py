@@ -3,7 +3,7 @@
 A challenge is the sum of 34 pairs +-(X^i - X^(256 - i)): it is its own image under sigma, its
 coefficients are -1, 0 and 1, and every difference of two is invertible in R_q. Candidates of large
 operator norm are refused. The operator norm is the largest value at a root of -1; it is taken from
-a table of cosines in fixed point, lest two machines disagree. The table holds integers as doubles:
+a table of cosines in fixed point, so that all machines agree. The table holds integers as doubles:
 sums of them, and of their squares, stay below 2^53 and are exact in any order.
 
 Source: docs/norm-proof.md; Lyubashevsky and Seiler, EUROCRYPT 2018, for invertibility.

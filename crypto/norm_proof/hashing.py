@@ -4,9 +4,9 @@ Long streams (the projections, the matrices, the masks) are stretched from 32 by
 AES-256: what a seed tests is fixed before the seed is drawn, so a pseudorandom stream suffices.
 The error grows by less than 1 + 2^-90 in the ideal cipher model, where seeds count as queries.
 
-The arguments of H stand behind their lengths, so that H is injective in them before it is hashed;
-arrays are their entries as int64, least significant byte first. Shapes follow from the parameters,
-which are hashed first.
+The arguments of H are length-prefixed, so that H is injective in them before it is hashed; arrays
+are their entries as int64, least significant byte first. Shapes follow from the parameters, which
+are hashed first.
 
 Source: docs/norm-proof.md; FIPS 202.
 """

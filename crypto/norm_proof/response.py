@@ -1,9 +1,9 @@
 """The response check (level 2): do the ciphertexts of a hospital hold what it committed to?
 
-The proof shows z = y + sum_i c_i x_i. Whoever holds the key decrypts the same combination of the
+The proof shows z = y + sum_i c_i x_i. The key holder decrypts the same combination of the
 ciphertexts, Enc(y) + sum_i c_i Enc(x_i), and compares: a difference convicts the hospital, and the
 value reveals nothing, because z is public already. The ciphertexts are made and combined elsewhere;
-here stand the coefficients and the comparison.
+this module has the coefficients and the comparison.
 
 Source: docs/norm-proof.md.
 """

@@ -5,9 +5,9 @@
                  | t_a | t_0 | t_B1 | h | t_B2 | z_3 | z | z_s
 
 Residues have 54 bits each, and are below q. The constant coefficients of h are zero and left out.
-Responses are Golomb-Rice codes behind a length of four bytes. What a length may be follows from the
-parameters, so memory is bounded before it is taken. Bits are filled up with zeros to whole bytes,
-least significant first.
+Responses are Golomb-Rice codes behind a length of four bytes. The parameters limit each length, so
+memory is bounded before it is allocated. Bits are filled up with zeros to whole bytes, least
+significant first.
 
 Source: docs/norm-proof.md.
 """

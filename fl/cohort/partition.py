@@ -2,9 +2,9 @@
 
 Dirichlet split: Hsu, Qi and Brown, "Measuring the effects of non-identical data distribution for
 federated visual classification", 2019, here per class over hospitals, as Yurochkin et al. do,
-"Bayesian nonparametric federated learning of neural networks", ICML 2019. The least of ten: Li,
+"Bayesian nonparametric federated learning of neural networks", ICML 2019. The minimum of ten: Li,
 Diao, Chen and He, "Federated learning on non-IID data silos: an experimental study", ICDE 2022, who
-draw until each hospital has them. Here patients are moved instead, so that no draw is in vain.
+draw until each hospital has them. Here patients are moved instead, so that one draw suffices.
 """
 
 from dataclasses import dataclass

@@ -2,7 +2,7 @@
 
 Source: the code of "Zero-knowledge federated learning with post-quantum security" (ZKFL-PQ, arXiv
 2603.03398), which draws them from seed 42; these are the same numbers. The task is easy: one sample
-of each class suffices to tell all others. Its last 200 samples are its test set, and so T.
+of each class suffices to classify all others. Its last 200 samples are its test set, and so T.
 """
 
 from typing import Final

@@ -5,7 +5,7 @@ to tell them apart. A model that was trained on such images has learned some of 
 changes with the pattern more than with one that nobody used.
 
 Source: Sablayrolles, Douze, Schmid and Jegou, "Radioactive data: tracing through training" (ICML
-2020); here the pattern stands in the pixels themselves.
+2020); here the pattern is in the pixels themselves.
 """
 
 from collections.abc import Sequence

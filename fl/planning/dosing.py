@@ -1,8 +1,8 @@
 """Radiotherapy week by week: an environment in which a policy chooses the dose.
 
 It has `reset` and `step` as gymnasium's vector environments do (Towers et al., "Gymnasium", 2024),
-without needing it. Many patients are treated side by side; each is a row of its own, and chance has
-no part in what happens to it.
+without needing it. Many patients are treated side by side; each is a row of its own, and its course
+is deterministic.
 
 The tumour follows the linear-quadratic model with repopulation (Fowler, "The linear-quadratic
 formula and progress in fractionated radiotherapy", British Journal of Radiology, 1989), its control

@@ -1,9 +1,9 @@
 """A model as a policy that chooses doses, and its improvement by policy gradients.
 
 REINFORCE with a baseline (Williams, "Simple statistical gradient-following algorithms for
-connectionist reinforcement learning", 1992): every patient is treated several times by chance, as
-the policy says, and the mean of its own returns is the baseline (Kool, van Hoof and Welling, "Buy 4
-REINFORCE samples, get a baseline for free!", 2019).
+connectionist reinforcement learning", 1992): every patient is treated several times, with doses
+sampled from the policy, and the mean of its own returns is the baseline (Kool, van Hoof and
+Welling, "Buy 4 REINFORCE samples, get a baseline for free!", 2019).
 
 For a choice a with the advantage A, the gradient of -A log p(a) by the outputs is A (p - e_a). That
 is the error p - t of cross-entropy at the target t = p - A (p - e_a). So the kernel that trains

@@ -6,8 +6,8 @@ r"""Checkpoints of a Merkle log: notes with ML-DSA-44 cosignatures, byte for byt
               || u8 len || origin || u64be 0 || u64be size || root[32]
 
 The message is signed under the empty context of FIPS 204; extension lines are not signed. A line of
-another type is kept as it is: whoever does not know its key ignores it. Plain Ed25519 signatures
-(type 0x01, over the text of the note) are verified and never made. `verifier_key` has the keys, and
+another type is kept as it is: a verifier without its key ignores it. Plain Ed25519 signatures (type
+0x01, over the text of the note) are verified and never made. `verifier_key` has the keys, and
 `ledger.transparency.policy` says which signatures are enough. A note has one form: what
 `parse_note` takes, `format_note` gives back. Source: C2SP signed-note, tlog-checkpoint and
 tlog-cosignature.

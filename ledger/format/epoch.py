@@ -3,9 +3,9 @@
     candidate    {kind: epoch, number, since, slots, members, pairs, files}
 
 Both members of a pair know a root, from which follows one seed for each slot of the epoch. The
-record has the commitment to the seeds of every pair: the pairs of the sorted members, (1, 2),
-(1, 3) .. (2, 3) .. What a member shows later of a slot counts only if it is what stands here.
-Source: docs/secure-aggregation.md; docs/ledger-format.md.
+record has the commitment to the seeds of every pair: the pairs of the sorted members, (1, 2), (1,
+3) .. (2, 3) .. A seed that a member reveals later must match this commitment. Source:
+docs/secure-aggregation.md; docs/ledger-format.md.
 """
 
 from dataclasses import dataclass

@@ -1,8 +1,8 @@
 """Anchors: checkpoints kept outside a run, which reveal a later rewrite or truncation.
 
 An anchor names, for each replica, the size of its Merkle log, the root, the head of its chain and
-the cosigned note of that checkpoint. Whoever holds one can tell later whether the replica has only
-grown since. It says nothing of what came before it. The file is JSON:
+the cosigned note of that checkpoint. Its holder can tell later whether the replica has only grown
+since. It says nothing of what came before it. The file is JSON:
 
     {"format": "tclearn-anchor/v1", "chain_id": hex,
      "replicas": [{"replica", "size", "root": hex, "chain_head": hex, "note"}, ...]}

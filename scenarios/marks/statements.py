@@ -1,7 +1,7 @@
 """Signed statements about files, as software supply chains write them.
 
-A statement of in-toto (Statement v1) stands in an envelope of DSSE (v1), which is what OpenSSF's
-model signing does, too. The signature is a hospital's, by its voting key. Sources:
+A statement of in-toto (Statement v1) is wrapped in a DSSE envelope (v1), as in OpenSSF's model
+signing. The signature is a hospital's, by its voting key. Sources:
 https://github.com/in-toto/attestation, https://github.com/secure-systems-lab/dsse.
 """
 

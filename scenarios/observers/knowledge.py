@@ -1,7 +1,7 @@
 """Derives what an observer learns from its readable messages and its seeds.
 
 Each rule opens something and checks what comes out against what the author signed: a clear update
-has the digest of its entry, a hidden one opens its commitment. What passes no check is not counted.
+has the digest of its entry, a hidden one opens its commitment. Unverified results are not counted.
 
     clear update      the message itself, or the model less the one before where one author made it
     proven update     what opens its commitment, sent to the leader

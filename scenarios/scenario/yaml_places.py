@@ -1,8 +1,8 @@
 """Values and their lines from a YAML text, and back.
 
 YAML 1.2 with its core types only: text, whole and decimal numbers, true and false. Null, tags,
-anchors, aliases and keys that stand twice are refused, so that a file means what it shows. What is
-written means the same in YAML 1.1, which many programs read: there, `no` without quotes is false.
+anchors, aliases and duplicate keys are refused, so that a file means what it shows. The output
+means the same in YAML 1.1, which many programs read: there, `no` without quotes is false.
 """
 
 import re

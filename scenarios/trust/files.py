@@ -1,8 +1,8 @@
 """Reads trust graphs from files, and organisations.
 
 Files of nodes are recognised by their form: stellarbeat's and MobileCoin's list of nodes (alone, or
-under ``nodes``), stellar-core's ``nodes``, python-fbas' ``validators`` and ``qsets``. They hold
-much besides; of that, words are kept as attributes and the rest is left alone.
+under ``nodes``), stellar-core's ``nodes``, python-fbas' ``validators`` and ``qsets``. Other text
+fields are kept as attributes, and the rest is ignored.
 """
 
 from collections.abc import Callable, Mapping

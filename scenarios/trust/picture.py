@@ -1,8 +1,7 @@
 """A trust graph as a picture in one HTML file.
 
-The core stands on the inner ring, the other nodes of a quorum on the next, the rest outside.
-Neighbours on a ring belong to one organisation. A line joins a node with the nodes of its quorum
-set.
+The core is on the inner ring, the other nodes of a quorum on the next, the rest outside. Neighbours
+on a ring belong to one organisation. A line joins a node with the nodes of its quorum set.
 """
 
 from collections.abc import Iterator

@@ -6,7 +6,7 @@
 | stellar-core | `t` | `v`, texts | `v`, objects |
 | python-fbas | `threshold` | `members`, names of nodes | `members`, names of quorum sets |
 
-A validator that stands twice is kept: it then counts twice, as the programs count it.
+A validator that appears twice is kept: it then counts twice, as the programs count it.
 """
 
 import marshal

@@ -2,8 +2,8 @@
 
 Source: draft-mazieres-dinrg-scp-05, sections 3.2 and 3.5 to 3.8; stellar-core ``isStatementSane``,
 ``isNewerStatement``. The rules of `contradicts` are derived from the transitions of `balloting`: no
-node that follows them signs two such statements, whatever the others do. They say nothing about
-what it takes more than two statements to see.
+node that follows them signs two such statements, whatever the others do. They do not cover
+violations that need more than two statements.
 """
 
 from functools import lru_cache

@@ -2,8 +2,8 @@
 
 A set blocks when no quorum is left without it: when it hits every quorum. The search decides one
 class of interchangeable nodes after another. It takes a quorum that the present choice does not
-hit; one of its undecided classes must be hit. What is already kept must not hold a quorum, and
-every node chosen must be the only one to hit some quorum, or the set will not be minimal.
+hit; one of its undecided classes must be hit. The remaining nodes must not hold a quorum, and every
+node chosen must be the only one to hit some quorum, or the set will not be minimal.
 """
 
 from collections.abc import Iterator

@@ -1,8 +1,8 @@
 """Minimal quorums: the smallest groups that can agree without anybody else.
 
 Classes of interchangeable nodes are decided one after another: how many nodes of each are in the
-quorum. What is chosen must stay inside the greatest quorum of what is still open; the next class is
-one that somebody chosen still needs (after Lachowski 2019, here over counts).
+quorum. The chosen nodes must stay inside the greatest quorum of those still available; the next
+class is one that a chosen node still needs (after Lachowski 2019, here over counts).
 """
 
 from collections.abc import Iterator

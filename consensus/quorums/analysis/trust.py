@@ -1,7 +1,7 @@
 """Quorum sets compiled to bit masks: whom each node trusts, as numbers.
 
 A node is a bit, in the order of the caller's mapping. A level whose validators are all different is
-one mask and is satisfied by a population count; a validator that stands in a level twice counts
+one mask and is satisfied by a population count; a validator that appears twice in a level counts
 twice, so that there is a mask for the second time as well. Two rules decide what odd files mean
 (they change the answers, and other programs decide otherwise):
 

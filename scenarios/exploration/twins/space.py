@@ -1,13 +1,13 @@
 """All cases of a system, numbered: the case of a number is computed, never searched for.
 
-What happens to an instance is its *column*: the value it is justified of and its side of each
-cut. A case is a choice of columns. Hospitals that nobody can tell apart (equal quorum sets, equal
-roles, both twinned or both not) are given their columns in ascending order only, and so are the two
-instances of a twinned hospital: what differs by an exchange of names is one case. One instance is
-on side 0 throughout, since the sides have no names.
+The *column* of an instance is its justified value and its side of each partition. A case is a
+choice of columns. Interchangeable hospitals (equal quorum sets, equal roles, both twinned or both
+not) are given their columns in ascending order only, and so are the two instances of a twinned
+hospital: what differs by an exchange of names is one case. One instance is on side 0 throughout,
+since the sides have no names.
 
-Exchanging names is exact but for two things, which `Bounds.symmetry` can switch on: the order in
-which the messages of a round are handed over, and whom SCP's lots make a leader in later rounds.
+Exchanging names is exact except for two things, which `Bounds.symmetry` can switch on: the order in
+which the messages of a round are handed over, and the leaders that SCP draws in later rounds.
 
 Multisets are numbered as in Knuth, The Art of Computer Programming 4A, section 7.2.1.3.
 """

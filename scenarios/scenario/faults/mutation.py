@@ -1,8 +1,8 @@
 """Small-scope mutation: one field of one message differs a little from what the protocol says.
 
 Source: Winter et al., Randomized Testing of Byzantine Fault Tolerant Algorithms (ByzzFuzz), 2023.
-Chance depends on the seed, the pair and the statement, not on what was sent before: a statement
-that is said again is mutated in the same way.
+The random choice depends on the seed, the pair and the statement, not on what was sent before: a
+statement that is said again is mutated in the same way.
 """
 
 from collections.abc import Iterator, Sequence
