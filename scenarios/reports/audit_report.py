@@ -185,9 +185,10 @@ def _sections(report: AuditReport, place: Place) -> Iterator[tuple[str, Sequence
     for sentence, command in convicted(report, place):
         faulty += [sentence, Span(command, code=True)]
     yield "Convicted", faulty or ["The audited files convict no hospital."]
-    levels = ", ".join(words for level, words in _LEVELS.items() if level <= report.level)
+    levels = "; ".join(words for level, words in _LEVELS.items() if level <= report.level)
     head, *rows = coverage(report)
-    yield "Checks", [f"{levels}.", *checked(report), *passed_over(report), Table(head, rows)]
+    parts = (*checked(report), *passed_over(report), Table(head, rows))
+    yield "Checks", [f"Requested: {levels}.", *parts]
     yield "Findings", [_list(tuple(found(report, place)))]
     yield "Not ruled out by this audit", [_list(report.not_ruled_out)]
     again = command_line(["tclearn", "audit", str(place.path), "--level", report.level.name])
