@@ -1,15 +1,17 @@
-"""How far experts rank models from the truth when a third of them lie.
+"""How well experts rank models when a third of them lie.
 
-    python -m benchmarks.expert_ranking [--seeds 20]
+    python -m benchmarks.expert_ranking [--seeds 12]
 
 Plays `tclearn run opinions` with each seed: six experts rate three models, and two lie. The truth
-is the score of a model on T, which no expert has seen. A model is misplaced by as many places as
-its rank among the opinions is from its rank among these scores.
+is the accuracy on T, which no expert has seen. The measure is the share of pairs of models that the
+ratings order as T does; a tie counts half, and chance gives 50 %.
 """
 
 import argparse
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from statistics import mean, median
+
+import numpy as np
 
 from tclearn.crypto.digest import Digest
 from tclearn.fl.model import from_bytes
@@ -21,8 +23,9 @@ from tclearn.scenarios.coalition.founding import Coalition, found
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.runtime.directory import MemoryRun
 from tclearn.scenarios.scenario.load import load
-from tclearn.scenarios.studies.statistics import rate_interval
 
+SOURCES = {"L": [], "own patients": ["data.expert_fraction=60 %"]}
+"""What honest experts rate models on."""
 EXPERT = "hospital-1"
 """Whose ledger is read."""
 Scores = Mapping[Digest, float]
@@ -47,38 +50,35 @@ def ratings(run: MemoryRun, coalition: Coalition) -> tuple[Mapping[Digest, list[
     }
 
 
-def misplaced(by: Scores, truth: Scores) -> int:
-    """By how many places the ranking is off for the model that it misplaces most."""
-
-    def rank(scores: Scores, name: Digest) -> int:
-        return sum(other > scores[name] for other in scores.values())
-
-    return max(abs(rank(by, name) - rank(truth, name)) for name in truth)
+def concordance(by: Scores, truth: Scores) -> float:
+    """The share of pairs that are ordered as in the truth; pairs that it ties are left out."""
+    pairs = [(one, other) for one in truth for other in truth if truth[one] > truth[other]]
+    agreement = [0.5 if by[one] == by[other] else by[one] > by[other] for one, other in pairs]
+    return sum(agreement) / len(agreement) if agreement else 0.5
 
 
-def played(seed: int) -> tuple[int, int]:
-    """How far the ranking by median, and that by mean, is off with a seed."""
-    scenario, run = load("opinions", [f"seed={seed}"]), MemoryRun()
+def played(seed: int, settings: Sequence[str]) -> tuple[float, float]:
+    """The concordance of the median rating, and that of the mean."""
+    scenario, run = load("opinions", [f"seed={seed}", *settings]), MemoryRun()
     coalition = found(scenario)
     simulate(scenario, coalition, run, lambda _: None, lambda: None)
     said, truth = ratings(run, coalition)
     medians = {name: median(each) for name, each in said.items()}
     means = {name: mean(each) for name, each in said.items()}
-    return misplaced(medians, truth), misplaced(means, truth)
+    return concordance(medians, truth), concordance(means, truth)
 
 
 def main() -> None:
-    """Print in how many runs no model is misplaced, and by one place at most."""
+    """Print the mean concordance with a 95 % bootstrap interval over the seeds."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seeds", type=int, default=20)
-    seeds = parser.parse_args().seeds
-    by_median, by_mean = zip(*map(played, range(1, seeds + 1)), strict=True)
-    for name, places in (("median", by_median), ("mean", by_mean)):
-        for most, words in ((0, "none misplaced"), (1, "by one place at most")):
-            held = sum(each <= most for each in places)
-            between = rate_interval(held, seeds, 0.95, "clopper-pearson")
-            share = f"{between.low:.0%} to {between.high:.0%}"
-            print(f"{name:6}  {words:20}  {held} of {seeds} ({share})")
+    parser.add_argument("--seeds", type=int, default=12)
+    seeds = range(1, parser.parse_args().seeds + 1)
+    for source, settings in SOURCES.items():
+        results = np.array([played(seed, settings) for seed in seeds])
+        for name, shares in zip(("median", "mean"), results.T, strict=True):
+            resampled = np.random.default_rng(0).choice(shares, (10_000, len(shares))).mean(axis=1)
+            low, high = np.quantile(resampled, (0.025, 0.975))
+            print(f"{source:12}  {name:6}  {shares.mean():.0%} ({low:.0%} to {high:.0%})")
 
 
 if __name__ == "__main__":

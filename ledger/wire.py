@@ -27,6 +27,7 @@ class Purpose(StrEnum):
     CHECKPOINT = "checkpoint"
     SEAL = "seal"
     RECORDS = "records"
+    REVIEW = "review"
 
 
 class Checks(NamedTuple):

@@ -63,6 +63,7 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "leaked-key",
         "consent-withdrawn",
         "peer-review",
+        "table-review",
         "opinions",
     ),
     "Records and consent": ("arrivals", "patients-withdraw", "consent-ignored"),

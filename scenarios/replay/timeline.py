@@ -57,6 +57,7 @@ Kind = Literal[
     "finds harm",
     "read-only",
     "read-write",
+    "reviews",
 ]
 """What happens in a moment."""
 MAIN: tuple[Kind, ...] = (
@@ -74,6 +75,7 @@ MAIN: tuple[Kind, ...] = (
     "finds harm",
     "read-only",
     "read-write",
+    "reviews",
 )
 """What a summary shows."""
 
@@ -88,6 +90,7 @@ _OF_TRACE: Mapping[str, Kind] = {
     "crash": "crashes",
     "recover": "recovers",
     "catch-up": "catches up",
+    "review": "reviews",
     "alarm": "finds harm",
     "read-only": "read-only",
     "read-write": "read-write",

@@ -1,6 +1,7 @@
 """What a scenario file says: fields, sections, checks, and where each word stands."""
 
 __all__ = [
+    "answers",
     "checks",
     "consent",
     "data",
@@ -23,6 +24,7 @@ __all__ = [
     "permission",
     "provenance",
     "quorum_sets",
+    "recalls",
     "region_presets",
     "scenario",
     "sections",

@@ -9,11 +9,13 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 
 from .checks import DEFAULT, Break, Path, breaks_in_quorum_sets, unknown_hospital
-from .fields import FractionPpm, Line, Listed, Round, Section, given
+from .fields import PATH_MAX, FractionPpm, Line, Listed, Round, Section, given
 from .sections import ProtocolSection, QuorumSetSection
 
 NOTICES_MAX: Final = 10_000
 """The most notices."""
+ANSWER_SUFFIXES: Final = (".csv", ".tsv", ".txt")
+"""How the name of an answer file ends."""
 REASON_MAX: Final = 200
 """The longest reason, in characters."""
 
@@ -122,7 +124,12 @@ class Opinion(NoticeSection):
     """The hospital's experts rate the current model."""
 
     rating_ppm: FractionPpm | None = Field(default=None, alias="rating")
-    """The rating; by default the model's score on the hospital's L."""
+    """The rating; by default the model's score on the experts' own patients
+    (`data.expert_fraction`), or else on the hospital's L."""
+
+    answers: Annotated[Line, Field(max_length=PATH_MAX)] | None = None
+    """A CSV file with the columns `height` and `rating`. Each row becomes an opinion once the
+    model of that height is accepted."""
 
 
 Notice: TypeAlias = Annotated[
@@ -162,10 +169,21 @@ def breaks_in_notices(
                 (*path, "hospital"),
                 f"'{notice.hospital}' is the authority and must stay a member",
             )
+        if isinstance(notice, Opinion) and notice.answers is not None:
+            yield from _breaks_in_answers((*path, "answers"), notice, notices)
         if isinstance(notice, Replace):
             yield from _breaks_in_loss(path, notice, notices, protocol)
         if isinstance(notice, Changing):
             yield from _breaks_in_trust(path, notice, known, protocol)
+
+
+def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -> Iterator[Break]:
+    if not str(notice.answers).lower().endswith(ANSWER_SUFFIXES):
+        yield path, f"expected a file whose name ends in {', '.join(ANSWER_SUFFIXES)}"
+    if notice.rating_ppm is not None:
+        yield path, "give either a rating or an answer file"
+    if sum(isinstance(each, Opinion) and each.hospital == notice.hospital for each in notices) > 1:
+        yield path, f"'{notice.hospital}' has other opinions; put them all into this file"
 
 
 def _breaks_in_loss(

@@ -56,7 +56,7 @@ def breaks_in_privacy(*, fit: str, reviewed: bool) -> Iterator[Break]:
         why = "'federated' publishes exact sums of training rows, so no epsilon would hold"
         yield ("data", "prepare", "fit"), f"{why}; use 'global', or remove privacy"
     if reviewed:
-        why = "reviewers receive training images, so no epsilon would hold"
+        why = "reviewers receive training images or exact sums, so no epsilon would hold"
         yield ("review",), f"{why}; remove review or privacy"
 
 

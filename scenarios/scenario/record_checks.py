@@ -68,6 +68,8 @@ def _conflicts(scenario: "Scenario") -> Iterator[tuple[Path, str]]:
         yield ("training", "pipeline"), "it trains before the records of the round are known"
     if scenario.data.root_fraction_ppm:
         yield ("data", "root_fraction"), "the root set is not kept in blocks"
+    if scenario.data.expert_fraction_ppm:
+        yield ("data", "expert_fraction"), "the experts' patients are not kept in blocks"
     if scenario.review is not None:
         yield ("review",), "a review records an unsalted digest of the training set"
     for key in ("conformal", "length"):

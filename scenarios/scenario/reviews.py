@@ -1,7 +1,7 @@
 """The section `review` of a scenario file: how hospitals review each other's data."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Annotated
+from typing import Annotated, Literal
 
 from pydantic import Field
 
@@ -13,7 +13,7 @@ from .sections import ProtectionSection
 
 
 class ReviewSection(Section):
-    """How hospitals review each other's data: images, of which the noise is measured."""
+    """How hospitals review each other's data. Of a table, reviewers receive only sums."""
 
     reviewers: Annotated[int, Field(ge=1, le=100)] = 3
     """How many hospitals look at one block of data; they are drawn by hash."""
@@ -23,6 +23,10 @@ class ReviewSection(Section):
 
     conflicts: Mapping[NodeId, Annotated[tuple[NodeId, ...], Listed]] = Field(default={})
     """Who has an interest in whose data; neither of the two reviews those of the other."""
+
+    images: Literal["records", "sums"] = "records"
+    """What reviewers receive of images: the images, which they measure themselves, or only the
+    owner's sums."""
 
 
 def breaks_in_review(

@@ -70,6 +70,7 @@ _WORDS: Final[Mapping[Work | Purpose, str]] = {
     Purpose.CHECKPOINT: "checkpoints and cosignatures",
     Purpose.SEAL: "encryption overhead",
     Purpose.RECORDS: "data of patients, shown to reviewers",
+    Purpose.REVIEW: "sums over patients, shown to reviewers",
 }
 
 

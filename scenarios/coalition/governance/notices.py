@@ -11,7 +11,7 @@ from typing import Final
 
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import REASON_SOUND
-from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
@@ -43,6 +43,7 @@ from ..state.incarnation import Incarnation
 from ..wire.handlers import handles
 from ..wire.messages import AHEAD, Motion, NoticeMessage
 from ..wire.sealing import refusal_of_change
+from .experts import Experts
 from .recalls import RecallDesk
 from .reviewing import reviewed
 from .rollback_check import RollbackCheck
@@ -94,7 +95,7 @@ class NoticePool:
         losses = (each.from_round for each in self._own if isinstance(each, planned.Replace))
         self._lost_from = next(losses, None)
         self._opposed = {(each.kind, each.hospital) for each in ordered if node in each.against}
-        self._opinions: dict[int, OpinionNotice] = {}
+        self._experts = Experts(mine)
         self._asked: dict[int, dict[tuple[NodeId, About], NoticeMessage]] = {}
         self._decided: dict[About, int] = {}
         section = shared.scenario.recall
@@ -116,7 +117,10 @@ class NoticePool:
         kind, author = found
         if author == self._node:
             settled = next((each for each in self._own if each.kind == kind), None)
-            self._own = [each for each in self._own if each is not settled]
+            if isinstance(body, OpinionNotice):
+                self._experts.settle(body)
+            if not (isinstance(settled, planned.Opinion) and settled.answers):  # it has more rows
+                self._own = [each for each in self._own if each is not settled]
 
     def has_lost_key(self, state: ChainState) -> bool:
         """Whether this hospital has lost its first key by now."""
@@ -265,15 +269,7 @@ class NoticePool:
                     return None
                 return RollBackNotice(node, good.height, good.model.tensors, reason)
             case planned.Opinion():
-                # All experts mean the model that was in force when they were asked.
-                if asked.from_round not in self._opinions:
-                    self._opinions[asked.from_round] = self._opinion(asked, state)
-                return self._opinions[asked.from_round]
-
-    def _opinion(self, asked: planned.Opinion, state: ChainState) -> OpinionNotice:
-        rating = self._past.rating() if asked.rating_ppm is None else asked.rating_ppm
-        text = sha256(asked.reason.encode())
-        return OpinionNotice(self._node, state.model.tensors, rating, text)
+                return self._experts.opinion(asked, state)
 
 
 def _is_overtaken(notice: Notice, state: ChainState) -> bool:

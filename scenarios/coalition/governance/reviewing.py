@@ -1,23 +1,25 @@
-"""Peer review of data: an owner shows a block to those who are drawn, and they sign a score.
+"""Peer review of data: an owner shows a block, and the reviewers that are drawn sign a score.
 
-The owner sends the images that it learns from now. Each reviewer measures some of them by chance
-and sends its signed score to everybody; the leader of the slot for which they are signed puts all
-of them to the vote as one notice (`notices`). Who reviews and what follows: `ledger.reviewing`.
+The owner sends sums to all members, or images to its reviewers. The leader of the slot for which
+the scores are signed puts them to the vote as one notice (`notices`). `ledger.reviewing` says who
+reviews, and what follows.
 """
 
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.format.notice import QualityNotice
+from tclearn.fl.cohort import samples_digest
+from tclearn.fl.cohort.review_sums import BlockSums, defects, image_sums, is_well_formed, table_sums
+from tclearn.ledger.format.notice import MILLION, QualityNotice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.state import ChainState
 
-from ...runtime.payload import Effects, Post
+from ...runtime.payload import Effect, Effects, Post
 from ...scenario.faults import hospital_of
 from ..state.incarnation import Incarnation
 from ..wire.handlers import Handler, handles
-from ..wire.messages import AHEAD, Motion, NoticeMessage, ReviewRequest
+from ..wire.messages import AHEAD, Motion, NoticeMessage, ReviewRequest, ReviewSums
 
 
 class Reviewing:
@@ -29,33 +31,77 @@ class Reviewing:
         self._mine = mine
         self._keep = keep
         self._turn = 0
+        self._sums: dict[NodeId, BlockSums] = {}
+        self._waiting: dict[NodeId, ReviewSums] = {}
+        self._awaits_all = True
 
     def ask(self) -> Effects:
-        """Show what this hospital learns from, if a block of it is due."""
-        state = self._mine.replica.state
-        reviews, nodes = state.reviews, state.members.nodes
+        """In a new slot, stop waiting for missing sums, and show this hospital's block if due."""
+        return (*self._review_waiting(), *self._show())
+
+    def _show(self) -> Effects:
+        mine, state = self._mine, self._mine.replica.state
+        reviews, nodes, section = state.reviews, state.members.nodes, mine.shared.scenario.review
         ends = state.round_count >= state.genesis.round_count
-        if reviews is None or self._node not in nodes or ends or self._turn > state.height:
+        if reviews is None or section is None or ends or self._turn > state.height:
             return ()
         due = sorted(nodes.keys() - reviews.done)
         if self._node not in due:
             return ()
         self._turn = state.height + AHEAD + due.index(self._node)  # one block in a slot
-        drawn = reviews.reviewers_of(self._node, nodes)
-        asked = self._mine.config.instances_of(*drawn)
-        shown = ReviewRequest(self._turn, self._node, *self._mine.learner.block(state.height + 1))
-        return (Post(asked, shown),)
+        samples = mine.learner.block(state.height + 1)
+        data, are_images = samples_digest(samples), mine.shared.coalition.cohort.image_shape
+        if are_images and section.images == "records":
+            drawn = mine.config.instances_of(*reviews.reviewers_of(self._node, nodes))
+            images = samples.features.astype("<f4").tobytes()
+            return (Post(drawn, ReviewRequest(self._turn, self._node, images, data)),)
+        global_set = mine.learner.plan.global_set
+        sums = image_sums(samples) if are_images else table_sums(samples, global_set)
+        self._sums[self._node] = sums
+        others = mine.config.instances_of(*(each for each in nodes if each != self._node))
+        return (Post(others, ReviewSums(self._turn, self._node, sums, data)),)
 
     @handles(ReviewRequest)
-    def _review(self, sender: str, request: ReviewRequest) -> Effects:
-        """Score the images of another hospital, and broadcast the signed score: once per slot."""
-        mine, state, owner = self._mine, self._mine.replica.state, request.owner
-        if state.reviews is None or hospital_of(sender) != owner:
+    def _review_images(self, sender: str, request: ReviewRequest) -> Effects:
+        if hospital_of(sender) != request.owner or not self._is_drawn(request.owner):
             return ()
-        if self._node not in state.reviews.reviewers_of(owner, state.members.nodes):
+        score = self._mine.learner.quality(request.images, request.owner, request.turn)
+        return self._publish(request, score)
+
+    @handles(ReviewSums)
+    def _receive_sums(self, sender: str, request: ReviewSums) -> Effects:
+        """The first reviews wait for the sums of all members, against which drift is measured."""
+        owner, members = request.owner, self._mine.replica.state.members.nodes
+        if hospital_of(sender) != owner or owner not in members:
             return ()
-        score = mine.learner.quality(request.images, owner, request.turn)
-        notice = QualityNotice(owner, request.data, ((self._node, score),))
+        if not is_well_formed(request.sums, self._mine.learner.model.input_count):
+            return self._publish(request, 0) if self._is_drawn(owner) else ()
+        self._sums[owner], self._waiting[owner] = request.sums, request
+        waits = self._awaits_all and members.keys() - self._sums.keys() - {self._node}
+        return () if waits else self._review_waiting()
+
+    def _review_waiting(self) -> Effects:
+        waiting, self._waiting = self._waiting, {}
+        self._awaits_all = self._awaits_all and not waiting
+        effects: list[Effect] = []
+        for owner in filter(self._is_drawn, sorted(waiting)):
+            members = self._mine.replica.state.members.nodes.keys() - {owner}
+            others = [sums for node, sums in self._sums.items() if node in members]
+            found = defects(waiting[owner].sums, others, self._mine.learner.plan.global_set)
+            parts = {name: int(share * MILLION) for name, share in asdict(found).items()}
+            self._mine.note("review", owner=owner, **parts)
+            effects += self._publish(waiting[owner], int(found.score * MILLION))
+        return effects
+
+    def _is_drawn(self, owner: NodeId) -> bool:
+        state = self._mine.replica.state
+        reviews, members = state.reviews, state.members.nodes
+        return reviews is not None and self._node in reviews.reviewers_of(owner, members)
+
+    def _publish(self, request: ReviewRequest | ReviewSums, score: int) -> Effects:
+        """Sign a score and broadcast it, once for an owner and a slot."""
+        mine = self._mine
+        notice = QualityNotice(request.owner, request.data, ((self._node, score),))
         seal = mine.signer.sign_notice(request.turn, notice)
         if seal is None:
             return ()

@@ -16,10 +16,6 @@ class RollbackCheck:
         self._mine = mine
         self._is_loss: dict[tuple[int, int], bool] = {}
 
-    def rating(self) -> int:
-        """The score of the model in force on this hospital's own L, in millionths."""
-        return self._mine.learner.local_score(self._mine.replica.model)
-
     def last_good(self, state: ChainState) -> AcceptedModel | None:
         """The model before the first bad one; None where none is bad."""
         pairs = pairwise(state.models)

@@ -19,6 +19,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.encoding import encode
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.cohort.review_sums import BlockSums
 from tclearn.ledger.authority import signature_count
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Core, core_value, decode_block
@@ -365,6 +366,32 @@ class ReviewRequest(WireMessage):
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         return len(self.images) + len(self.data) + 48
+
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()
+
+
+@dataclass(frozen=True, slots=True)
+class ReviewSums(WireMessage):
+    """A hospital tells the members the sums of what it learns from."""
+
+    turn: int
+    """The slot for which the review is to be signed."""
+    owner: NodeId
+    """Whose data."""
+    sums: BlockSums
+    """Counts and column sums."""
+    data: Digest
+    """The commitment to the samples."""
+
+    slot = None
+    purpose = Purpose.REVIEW
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+        return len(self.sums.moments) + len(self.data) + 88
 
     def checks(self, height: int) -> Checks:
         """Nothing: it is not signed."""

@@ -1,0 +1,137 @@
+"""Review of a block of data from sums: gaps, ranges, duplicates, drift and image noise.
+
+The owner computes the sums, so they reveal accidents such as a changed unit, and no deliberate lie.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from math import sqrt
+from typing import Final
+
+import numpy as np
+
+from .dataset import Measurements, Samples
+from .quality import image_quality
+
+PATIENTS_MIN: Final = 10
+"""Column sums over fewer patients are withheld."""
+_DRIFT_TOLERATED: Final = 1.0
+"""The distance from the coalition that hospitals may have anyway, in standard deviations."""
+_SAMPLING_ERRORS: Final = 4.0
+"""Standard errors that are tolerated on top of that."""
+
+
+@dataclass(frozen=True, slots=True)
+class BlockSums:
+    """All that reviewers learn of a block."""
+
+    row_count: int
+    """Its rows."""
+    gap_ppm: int = 0
+    """The share of values that were missing."""
+    outlier_count: int = 0
+    """Rows with a value that is outside the range in G by more than half its width."""
+    duplicate_count: int = 0
+    """Rows that repeat an earlier one."""
+    noise_ppm: int = 0
+    """The share of the variance of images that is noise."""
+    moments: bytes = b""
+    """Sums and sums of squares of a table's columns, float64[2, d]; empty if withheld."""
+
+
+@dataclass(frozen=True, slots=True)
+class BlockDefects:
+    """What a review finds, each from 0 (nothing) to 1."""
+
+    gaps: float
+    outliers: float
+    duplicates: float
+    noise: float
+    drift: float
+
+    @property
+    def score(self) -> float:
+        """The quality of the block, from 0 to 1."""
+        defects = self.gaps, self.outliers, self.duplicates, self.noise, self.drift
+        return float(np.prod([1 - each for each in defects]))
+
+
+def image_sums(samples: Samples) -> BlockSums:
+    """Summarise square images."""
+    noise_ppm = round((1 - image_quality(samples.features)) * 1e6)
+    return BlockSums(len(samples), duplicate_count=_duplicate_count(samples), noise_ppm=noise_ppm)
+
+
+def table_sums(samples: Samples, global_set: Samples) -> BlockSums:
+    """Summarise the rows of a table; G says what is usual."""
+    values = samples.features.astype(np.float64)
+    low, high = global_set.features.min(axis=0), global_set.features.max(axis=0)
+    margin = np.where(high > low, (high - low) / 2, np.inf)
+    inside = (values >= low - margin) & (values <= high + margin)
+    patients = len(samples if samples.patients is None else np.unique(samples.patients))
+    moments = np.array([values.sum(axis=0), (values**2).sum(axis=0)], "<f8")
+    return BlockSums(
+        row_count=len(samples),
+        gap_ppm=0 if samples.gaps is None else round(float(samples.gaps.mean()) * 1e6),
+        outlier_count=int((~inside.all(axis=1)).sum()),
+        duplicate_count=_duplicate_count(samples) if _tells_patients_apart(global_set) else 0,
+        moments=moments.tobytes() if patients >= PATIENTS_MIN else b"",
+    )
+
+
+def _duplicate_count(samples: Samples) -> int:
+    return len(samples) - len(np.unique(samples.features, axis=0))
+
+
+def _tells_patients_apart(samples: Samples) -> bool:
+    """With a few coarse columns, different patients have equal rows."""
+    values = [len(np.unique(column)) for column in samples.features.T]
+    return sum(np.log10(each) for each in values if each > 2) >= 6
+
+
+def is_well_formed(sums: BlockSums, width: int) -> bool:
+    """Whether another hospital's sums can be those of a block with so many features."""
+    counts = sums.outlier_count, sums.duplicate_count
+    return (
+        0 < sums.row_count < 2**53
+        and all(0 <= each <= sums.row_count for each in counts)
+        and all(0 <= each <= 1e6 for each in (sums.gap_ppm, sums.noise_ppm))
+        and len(sums.moments) in (0, 16 * width)
+        and bool((np.abs(np.frombuffer(sums.moments, "<f8")) < 1e100).all())
+    )
+
+
+def defects(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) -> BlockDefects:
+    """Review well-formed sums against G and those of the other hospitals."""
+    return BlockDefects(
+        gaps=sums.gap_ppm / 1e6,
+        outliers=sums.outlier_count / sums.row_count,
+        duplicates=sums.duplicate_count / sums.row_count,
+        noise=sums.noise_ppm / 1e6,
+        drift=_drift(sums, others, global_set) if sums.moments else 0.0,
+    )
+
+
+def _drift(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) -> float:
+    """How far the worst column is beyond what is tolerated, mapped to [0, 1).
+
+    The distance is that between (mean, deviation) and the median of these over G and the other
+    hospitals, which a minority cannot move far.
+    """
+    values = global_set.features.astype(np.float64)
+    of_g = np.array([values.mean(axis=0), values.std(axis=0)])
+    usual = np.median([of_g, *(_shape(each) for each in others if each.moments)], axis=0)
+    low, high = values.min(axis=0), values.max(axis=0)
+    # The deviation of a rare category is tiny, so columns of two values are scaled by their range.
+    binary = ((values == low) | (values == high)).all(axis=0)
+    unit = np.where(binary, (high - low) / 2, np.maximum(usual[1], of_g[1]))
+    distances = np.hypot(*(_shape(sums) - usual))[unit > 0] / unit[unit > 0]
+    tolerated = _DRIFT_TOLERATED + _SAMPLING_ERRORS / sqrt(sums.row_count)
+    excess = max(0.0, float(distances.max(initial=0)) - tolerated)
+    return excess / (1 + excess)
+
+
+def _shape(sums: BlockSums) -> Measurements:
+    """Mean and standard deviation of each column, float64[2, d]."""
+    mean, square = np.frombuffer(sums.moments, "<f8").reshape(2, -1) / sums.row_count
+    return np.array([mean, np.sqrt(np.maximum(square - mean**2, 0))])
