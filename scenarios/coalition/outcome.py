@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.recall import RECALL_PENDING
 from tclearn.ledger.search import Search
 from tclearn.ledger.wire import Purpose
 
@@ -189,7 +190,10 @@ class Outcome:
     @property
     def rejected_count(self) -> int:
         """Rounds whose candidate was rejected or never came."""
-        return sum(row.type is RecordType.REJECTED and not row.about for row in self.rounds)
+        rejected = (row for row in self.rounds if row.type is RecordType.REJECTED and not row.about)
+        return sum(
+            bool(row.authors) or RECALL_PENDING not in row.reject_reasons for row in rejected
+        )
 
     @property
     def as_expected(self) -> bool:

@@ -28,6 +28,7 @@ from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.recall import RECALL_PENDING
 from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.ledger.standing import REFUSED
 from tclearn.ledger.state import ChainState
@@ -226,7 +227,7 @@ class _Replica:
             case EndCandidate():
                 if seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2
-                if seal.reason == PENDING_REASON:
+                if seal.reason in (PENDING_REASON, RECALL_PENDING):
                     return None  # the ledger does not show which evidence a hospital held
                 end = EndCandidate(step.after.height, before.accepted_count, before.model.tensors)
                 return Assessment(body == end, "ok" if body == end else END_REASON)

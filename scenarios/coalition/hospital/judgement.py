@@ -13,6 +13,7 @@ from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.norm import direction_digest
 from tclearn.ledger.format.notice import EvidenceNotice
+from tclearn.ledger.format.recall import RECALL_PENDING
 from tclearn.ledger.hiding.collecting import holds_packets
 from tclearn.ledger.standing import refusal_of
 from tclearn.ledger.state import ChainState
@@ -59,10 +60,10 @@ def judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Validated
         case EpochCandidate():
             sound = holds(mine, candidate)
             return 1, Validated(number, name, sound, REASON_SOUND if sound else KEYS_REASON, ())
-        case EndCandidate() if _is_pending(mine.evidence, state) or (
-            notices.recalls is not None and notices.recalls.delays_end
-        ):
+        case EndCandidate() if _is_pending(mine.evidence, state):
             return 1, Validated(number, name, accept=False, reason=PENDING_REASON, scores=())
+        case EndCandidate() if notices.recalls is not None and notices.recalls.delays_end:
+            return 1, Validated(number, name, accept=False, reason=RECALL_PENDING, scores=())
         case EndCandidate():
             return 1, judge_end(number, name, candidate, state)
         case notice if about(notice) is not None:
