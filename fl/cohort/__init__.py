@@ -1,4 +1,4 @@
-"""Data of hospitals: read, divided into sets that do not leak, made ready to learn from.
+"""Hospital data: read, split into sets without leakage, and preprocessed.
 
 Nothing here needs torch.
 """

@@ -1,4 +1,4 @@
-"""What ships with tclearn, in groups, in the order in which ``tclearn list`` prints them."""
+"""The groups and the order of scenarios and studies in ``tclearn list``."""
 
 from collections.abc import Mapping
 from typing import Final

@@ -1,7 +1,7 @@
-"""What one hospital knew and decided, step by step: kept while a run is done again.
+"""Records one hospital's inputs and decisions during a replay.
 
-The trace says what was sent, delivered and decided. What a node was asked, which timers it set and
-what it thought of a candidate is seen as it takes its inputs. Both are one list of moments here.
+The trace has messages and decisions. Requests, timers and validations are observed as the node
+takes its inputs. Both are merged into one list.
 """
 
 from collections.abc import Iterator, Mapping

@@ -1,4 +1,4 @@
-"""What a scenario file says: fields, sections, checks, and where each word stands."""
+"""Scenario files: fields, sections, checks, and source locations."""
 
 __all__ = [
     "answers",

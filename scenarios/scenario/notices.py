@@ -1,4 +1,4 @@
-"""The notices of a scenario file: what hospitals put to the vote beside models, and when."""
+"""The notices of a scenario file: governance requests and their rounds."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Annotated, Final, Literal, TypeAlias

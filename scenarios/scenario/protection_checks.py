@@ -1,4 +1,4 @@
-"""What must hold for a scenario that hides something: what cannot be had is refused, and why."""
+"""Checks that a scenario's protection settings can provide what they promise."""
 
 from collections.abc import Iterator, Sequence
 

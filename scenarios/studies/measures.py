@@ -1,4 +1,4 @@
-"""What a replication is measured by: names, units and meanings."""
+"""The measures of a replication: names, units and meanings."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

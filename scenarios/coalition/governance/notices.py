@@ -1,8 +1,8 @@
 """Governance requests: to join, to leave, to change a key, to roll back a model.
 
-It signs what it says for one slot and sends it to everybody. The leader of that slot puts it to the
-vote in the place of a model. The hospital asks again in each slot until the coalition has decided,
-whichever way.
+A hospital signs its request for one slot and broadcasts it. The leader of that slot proposes it
+instead of a model. The hospital repeats the request in each slot until the coalition accepts or
+rejects it.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
