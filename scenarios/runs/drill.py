@@ -84,16 +84,16 @@ def drill_rows(drill: Drill) -> Iterator[tuple[str, str]]:
 
 def _recall_rows(recall: DrilledRecall) -> Iterator[tuple[str, str]]:
     evidence = "checkable on G" if recall.checkable else "not checkable"
-    yield f"height {recall.height}", f"{recall.author}: {recall.reason} ({evidence})"
+    yield "recall", f"at height {recall.height}, by {recall.author}: {recall.reason} ({evidence})"
     times = duration(recall.detect_us), duration(recall.contain_us)
-    yield "- time", f"{times[0]} to detect, {times[1]} more to recall"
+    yield "its delay", f"{times[0]} to detect, {times[1]} more to recall"
     lost = f"{plural(recall.rounds_lost, 'round')}, back to height {recall.back_to}"
     poisoned = f"{recall.poisoned_withdrawn} withdrawn, {recall.poisoned_kept} kept"
-    yield "- lost", f"{lost}; poisoned models: {poisoned}"
+    yield "its cost", f"{lost}; poisoned models: {poisoned}"
     pairs = {"score": recall.test_score, "trigger success": recall.trigger_success}
     changes = [f"{name} {' -> '.join(map(percent, pair))}" for name, pair in pairs.items() if pair]
     if changes:
-        yield "- on T", ", ".join(changes)
+        yield "its effect", f"on T: {', '.join(changes)}"
 
 
 def read_only_words(periods: Sequence[ReadOnlyPeriod]) -> str:
