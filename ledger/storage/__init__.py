@@ -7,6 +7,7 @@ __all__ = [
     "frames",
     "guards",
     "opened_sums",
+    "own_updates",
     "record_list",
     "segments",
     "stores",

@@ -155,7 +155,7 @@ def _robustness(measured: Measured) -> tuple[Check, ...]:
         ),
         Check(
             "traffic is encrypted",
-            clear is not None and clear < 1,
+            clear == 0,
             "not measured" if clear is None else f"{clear:.0%} of the bytes sent are readable",
         ),
     )

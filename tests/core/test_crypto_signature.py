@@ -493,9 +493,9 @@ def test_loading_liboqs_prints_and_logs_nothing(caplog: pytest.LogCaptureFixture
 
 def test_no_library_is_loaded_before_a_key_is_used() -> None:
     code = (
-        "import tclearn.crypto.encoding, crypto.digest, crypto.merkle\n"
-        "import tclearn.crypto.keys.identity, crypto.keys.envelope\n"
-        "import tclearn.crypto.keys.possession, crypto.keys.signature, crypto.tensors, sys\n"
+        "import sys\n"
+        "from tclearn.crypto import digest, encoding, merkle, tensors\n"
+        "from tclearn.crypto.keys import envelope, identity, possession, signature\n"
         "heavy = {'cryptography', 'nacl', 'numpy', 'oqs', 'torch', 'tenseal', 'simpy', 'pandas'}\n"
         "print(*sorted(heavy & {name.partition('.')[0] for name in sys.modules}))\n"
     )

@@ -49,7 +49,7 @@ FAULTY_TABLES: dict[str, tuple[Table, str]] = {
     ),
     "text among numbers": (
         lambda lines: lines.__setitem__(3, "old,0.5,1"),
-        "ward.csv, line 4, column 'age': 'old' is not a number; list the column under data.columns",
+        "ward.csv, line 4, column 'age': 'old' is not a number; correct the cell",
     ),
     "no label column": (
         lambda lines: lines.__setitem__(0, "age,dose,clas"),

@@ -58,7 +58,7 @@ FAULTY_WORDS = [
     (["run", "non-iid"], "non-iid is a study; run it with: tclearn study non-iid"),
     (["study", "honest"], "honest is a scenario; run it with: tclearn run honest"),
     (["run", "zkfl-pq", "--set", "hospitals=3"], "needs 4 to 64 hospitals, found 3"),
-    (["run", "missing.yaml"], "missing.yaml: no such file; the library has authority-lies, "),
+    (["run", "missing.yaml"], "missing.yaml: no such file; the library has "),
     (["run", "."], ".: expected a file, found a directory"),
     (["run", "quickstart", "--set", "rounds"], "--set rounds: expected a path and a value"),
     (["run", "quickstart", "--set", "round=3"], "did you mean 'rounds'?"),
@@ -237,7 +237,7 @@ def test_any_width_shows_every_scenario(tmp_path: Path, columns: str) -> None:
     found = one_object(listed(tmp_path))
     done = tclearn("list", cwd=tmp_path, variables={"COLUMNS": columns})
     assert done.returncode == 0
-    for kind, table in zip(("scenarios", "studies"), done.stdout.split("\n\n"), strict=True):
+    for kind, table in zip(("scenarios", "studies"), done.stdout.split("\n\n")[1:], strict=True):
         names = [each["name"] for each in found[kind]]
         shown = [line.split()[0] for line in table.splitlines() if re.match("  [a-z]", line)]
         assert sorted(shown) == names

@@ -111,7 +111,7 @@ def outputs(lines: list[Command], folder: Path) -> Iterator[tuple[Command, list[
         given = arguments(command)
         if given is not None:
             done = program(*given, cwd=folder, variables={"COLUMNS": str(COLUMN_COUNT)})
-            told = given[0] == "study"  # its progress, where there is no terminal
+            told = given[0] in ("study", "explore")  # its progress, where there is no terminal
             assert told or done.stderr == "", done.stderr
             status = done.returncode
             yield command, [line.rstrip() for line in done.stdout.splitlines()]
@@ -225,9 +225,8 @@ def test_the_examples_on_the_page_on_studies_are_read() -> None:
     for example in re.findall(r"^```yaml\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
         tree: Tree | None = read_yaml(example, str, {})
         assert isinstance(tree, dict)
-        if "sweep" in tree:
-            head = "study: x\nquestion: {kind: threshold, of: agreement}\n"
-            plan(parse(f"{head}faulty: {{fault: {{kind: silence}}}}\n{example}", "example"))
+        if "study" in tree:
+            plan(parse(example, "example"))
     for block in console_blocks(text):
         for command in commands(block):
             given = arguments(command) or []

@@ -101,7 +101,7 @@ def test_tolerance_counts_against_a_third_and_against_what_held(plain: Measured)
     assert values(plain)["Byzantine tolerance"] == 1
     one_broken = {**plain.invariants, "agreement": Status.VIOLATED}
     found = of(replace(plain, invariants=one_broken), "Byzantine tolerance")
-    assert found.value == pytest.approx(5 / 6)
+    assert found.value == pytest.approx(1 - 1 / len(plain.invariants))
     assert "agreement did not hold" in found.sentence
     assert values(replace(plain, tolerated_count=0))["Byzantine tolerance"] == 0
 

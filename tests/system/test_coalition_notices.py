@@ -59,8 +59,8 @@ POISON = "{{kind: poison, hospital: {}, attack: nan, from_round: {}, until_round
 Matter = tuple[Candidate, bytes] | tuple[Candidate, bytes, tuple[NodeSeal, ...]]
 
 
-def check_held(found: Run) -> None:
-    assert set(found.verdicts.values()) == {"held"}, found.verdicts
+def check_held(found: Run, **other: str) -> None:
+    assert found.verdicts == dict.fromkeys(found.verdicts, "held") | other
     assert not found.report.findings
 
 
@@ -370,9 +370,10 @@ def test_the_update_of_an_excluded_author_is_refused(tmp_path: Path) -> None:
         if isinstance(message, UpdateMessage) and message.slot == state.height + 1 and not sent:
             author = message.entry.author
             sent.append((host.instance, author))
-            host.payload.replica.state = replace(state, excluded=frozenset({author}))
+            slot = host.payload._open.slot
+            slot.state = replace(state, excluded=frozenset({author}))
             host._take(sender, message)
-            host.payload.replica.state = state
+            slot.state = state
         return [message]
 
     found = run(tmp_path, "training: {epochs: 1, scheme: fedavg}", change=change)
@@ -429,7 +430,7 @@ def test_a_hospital_alone_that_quarantines_itself_learns_no_more(tmp_path: Path)
         protocol={"quarantine_after": 1},
         faults=faults(POISON.format("hospital-1", 1, 1)),
     )
-    check_held(found)
+    check_held(found, learning="violated")
     assert found.types == ["rejected", "membership", "rejected", "rejected", "end"]
 
 
@@ -441,7 +442,7 @@ def test_a_rejected_model_of_many_authors_quarantines_none_of_them(tmp_path: Pat
         protocol={"quarantine_after": 1},
         faults=faults(POISON.format("hospital-2", 1, 2)),
     )
-    check_held(found)
+    check_held(found, learning="violated")
     assert found.types == ["rejected", "rejected", "accepted", "end"]
     blocks = list(found.blocks("hospital-1"))
     bodies = [block.core.body for block in blocks]

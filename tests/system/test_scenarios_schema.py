@@ -245,13 +245,14 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         {"faults": [{"kind": "poisn"}]},
         (
             "faults.0.kind: expected one of bias, collude, crash, delay, equivocate, firewall, "
-            "frame, miscount, mutate, partition, poison, silence, slices, split, twin, "
+            "frame, ignore-consent, miscount, "
+            "mutate, partition, poison, silence, slices, split, twin, "
             "or a Python file of your own, found 'poisn'; did you mean 'poison'?"
         ),
     ),
     (
         {"faults": [{"kind": "crash", "hospital": "hospital-1"}]},
-        "faults.0.at: missing; when it stops",
+        "faults.0.at: missing; the time of the crash",
     ),
     ({"faults": [7]}, "faults.0: expected a mapping of keys to values, found 7"),
     # names
@@ -493,7 +494,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"faults": [{"kind": "delay", "hospital": "hospital-1"}]},
-        "faults.0.extra: missing; how much longer each message takes",
+        "faults.0.extra: missing; the additional delay of each message; several delays add up",
     ),
     (
         {"faults": [{"kind": "delay", "hospital": "hospital-7", "extra": "1 s"}]},
