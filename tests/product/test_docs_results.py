@@ -2,16 +2,20 @@
 
 import importlib.util
 import json
+import re
+import subprocess
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 import pytest
 
-from tclearn.scenarios.studies.measures import MEASURES
+from tclearn.crypto.digest import sha256
+from tclearn.scenarios.scenario.provenance import digest_of_modules
 from tclearn.scenarios.studies.plan import plan
 from tclearn.scenarios.studies.source import library, load
 from tests.places import ROOT
+from tests.system.studies import RATES
 
 KEPT = sorted((ROOT / "docs" / "results").glob("*.json"))
 SIZE_MAX = 100_000
@@ -30,14 +34,24 @@ def results() -> ModuleType:
 
 def test_the_page_is_what_the_command_makes_of_what_is_kept(results: ModuleType) -> None:
     page = (ROOT / "docs" / "results.md").read_text("utf-8")
-    assert results.rendered(page, results.read_kept()) == page, "run: python docs/results.py"
+    assert results.rendered(page) == page, "run: python docs/results.py"
 
 
-def test_every_study_of_the_library_is_on_the_page() -> None:
-    assert [path.stem for path in KEPT] == sorted(entry.name for entry in library())
+def test_every_study_has_its_answer_and_a_short_table() -> None:
+    own = {path.stem for path in KEPT if path.with_suffix(".yaml").exists()}
+    assert {path.stem for path in KEPT} - own == {entry.name for entry in library()}
+    page = (ROOT / "docs" / "results.md").read_text("utf-8")
+    for path in KEPT:
+        assert f"](#{path.stem})" in page
+    for table in re.findall(r"(?s)<!-- results: .*?<!-- end -->", page):
+        assert 1 <= table.count("\n|") - 2 <= 8, table
 
 
-@pytest.mark.parametrize("path", KEPT, ids=lambda path: path.stem)
+@pytest.mark.parametrize(
+    "path",
+    [each for each in KEPT if not each.with_suffix(".yaml").exists()],
+    ids=lambda path: path.stem,
+)
 def test_what_is_kept_is_of_the_study_as_it_is(path: Path) -> None:
     assert path.stat().st_size < SIZE_MAX
     kept: dict[str, Any] = json.loads(path.read_text("utf-8"))
@@ -53,62 +67,49 @@ def test_what_is_kept_is_of_the_study_as_it_is(path: Path) -> None:
     assert kept["as_expected"]
 
 
-def found(of: str, *values: tuple[str, float | None]) -> dict[str, Any]:
-    """The results of a study with one axis."""
-    cells = [
-        {
-            "id": f"{number:04d}",
-            "axes": {"axis": label},
-            "replications": 3,
-            "estimate": {"of": of, "value": value, "low": value, "high": value, "theory": None},
-            "measures": {"events": {"mean": 1.0, "low": 1.0, "high": 1.0, "count": 3}},
-        }
-        for number, (label, value) in enumerate(values, 1)
-    ]
-    return {
-        "study": "mine",
-        "description": "",
-        "fidelity": "full",
-        "seed": 7,
-        "as_expected": True,
-        "expectations": [{"expects": "something", "met": False, "found": "else"}],
-        "question": {"kind": "mean", "of": of, "confidence": 0.95, "quantile": 0.5},
-        "axes": [{"name": "axis", "values": [label for label, _ in values]}],
-        "made": {"on": "2026-12-22", "sources": "0123456789abcdef"},
-        "cells": cells,
-        "thresholds": [],
+def test_a_table_shows_what_differs_from_theory_and_what_was_not_met(results):
+    sound = {"interval": [1, 2], "decided": True, "theory": 1, "agrees": True}
+    broken = {**sound, "interval": [0, 1], "agrees": False}
+    found = {
+        "thresholds": [{**sound, "axes": {"n": 4}}, {**broken, "axes": {"n": 4}}],
+        "expectations": [{"expects": "something", "met": False}],
     }
-
-
-def test_a_section_says_what_was_run_and_what_was_not_met(results: ModuleType) -> None:
-    text = results.section(found("final_score", ("a", 987_654.0), ("b", None)))
-    assert "seed 7, 2 cells, 3 replications of each; intervals of 95 %" in text
-    assert "Run on 2026-12-22 with the sources 0123456789abcdef" in text
-    assert MEASURES["final_score"].meaning in text
-    assert "| 98.8 % | - |" in text
-    assert "- **not met**: something" in text
+    text = results.section(found, {"title": "n", "rows": ["n"], "columns": {"tolerated": {}}})
+    assert text.endswith("|4|1 / 0 [1]|\n\nNot met: something.")
 
 
 @pytest.mark.parametrize(
     ("of", "value", "low", "high", "text"),
     [
-        ("final_score", 973_450.0, 970_000.0, 1_000_000.0, "97.3 (97 to 100) %"),
-        ("detection_rate", 0.45, 0.18, 0.72, "45 (18 to 72) %"),
-        ("train_us", 1_250.0, 1_250.0, 1_250.0, "1.25 ms"),
-        ("bytes", 2_500_000.0, 2_400_000.0, 2_600_000.0, "2.50 (2.40 to 2.60) MB"),
-        ("final_loss", 0.0952, None, None, "0.095"),
+        ("final_score", 973_450, 970_000, 1_000_000, "97.3 (97.0…100.0)"),
+        ("detection_rate", 0.45, 0.18, 0.72, "45±27"),
+        ("bytes", 2_500_000, None, None, "2.5"),
     ],
 )
-def test_values_are_written_with_their_unit(
-    results: ModuleType, of: str, value: float, low: float, high: float, text: str
-) -> None:
-    cell = {
-        "estimate": {"of": "other"},
-        "measures": {of: {"mean": value, "low": low, "high": high}},
-    }
-    assert results._value(cell, of, {}) == text
+def test_values_are_written_with_their_interval(results, of, value, low, high, text):
+    assert results.written({"value": value, "low": low, "high": high}, of) == text
 
 
-def test_a_page_without_a_place_for_a_study_is_refused(results: ModuleType) -> None:
-    with pytest.raises(SystemExit, match="mine"):
-        results.rendered("# Results\n", {"mine": found("events", ("a", 1.0))})
+def test_only_a_committed_study_with_committed_sources_is_kept(results, tmp_path):
+    def git(*words):
+        command = ["git", "-c", "user.name=a", "-c", "user.email=a@example.org", *words]
+        return subprocess.run(command, cwd=tmp_path, check=True, capture_output=True, text=True)
+
+    def sources(content):
+        return digest_of_modules([("scenarios/a.py", sha256(content))]).hex()[:16]
+
+    (tmp_path / "scenarios/studies/library").mkdir(parents=True)
+    (tmp_path / "scenarios/studies/library/rates.yaml").write_text(RATES, "utf-8")
+    git("init")
+    for content in ("old", "new"):
+        (tmp_path / "scenarios/a.py").write_text(content, "utf-8")
+        git("add", ".")
+        git("commit", "--no-gpg-sign", "-m", content)
+    first = git("rev-parse", "HEAD~").stdout[:12]
+    assert results.commit_of(tmp_path, "rates", RATES, sources(b"old")) == first
+    with pytest.raises(SystemExit, match="those of no commit"):
+        results.commit_of(tmp_path, "rates", RATES, sources(b"edited"))
+    with pytest.raises(SystemExit, match="seed differs"):
+        results.commit_of(tmp_path, "rates", f"{RATES}seed: 7", sources(b"new"))
+    with pytest.raises(SystemExit, match="not committed"):
+        results.commit_of(tmp_path, "other", RATES, sources(b"new"))

@@ -1,5 +1,6 @@
-# One of five hospitals poisons its updates from round 4 on. Hospitals train in turn, so each update is a candidate.
-# Integrity is always checked: the file, its shape, finite weights, the claimed score.
+# Which of the two checks finds what? One of five hospitals poisons from round 4 on; in turn they
+# train, so that a poisoned update is a candidate of its own. Without a check there is still integrity:
+# the file, its shape, finite weights, the claimed score.
 study: validation-ablation
 description: Poisoned updates accepted, and the resulting accuracy, by check, threshold and attack.
 fidelity: learning
@@ -8,8 +9,6 @@ seed: 42
 scenario:
   rounds: 10
   hospitals: 5
-  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
-  model: {kind: logistic}
   training: {scheme: sequential}
   signature: Ed25519        # its kind changes no verdict, and it is the fastest to simulate
 
@@ -35,11 +34,21 @@ faulty:
   placement: last           # the last to lead: in rounds 5 and 10
 
 question: {kind: mean, of: test_score}    # the attacker leads the last round: T is measured right after
-replications: 24
-batch: 12
+replications: 10
+batch: 2
 
+# NaN is no model, whatever is checked. Without a check all else passes, and turned labels turn the
+# model round. G at 3 % keeps the model; wider, a sign flip of this size passes half of the time;
+# narrower, honest candidates are refused, too.
 expect:
   - {where: {attack: nan}, of: detection_rate, at_least: 100 %}
-  - {where: {checks: none, attack: [label-flip, sign-flip, scaling, gaussian]}, of: detection_rate, at_most: 0 %}
+  - where: {checks: none, attack: [label-flip, sign-flip, scaling, gaussian]}
+    of: detection_rate
+    at_most: 0 %
+  - {where: {checks: none, attack: label-flip}, at_most: 50 %, based_on: interval}
   - {where: {checks: [G 1 %, G 3 %, both]}, of: detection_rate, at_least: 80 %}
-  - {where: {checks: G 1 %}, of: false_alarm_rate, more_than: {where: {checks: G 3 %}}}
+  - {where: {checks: [G 1 %, G 3 %, both]}, at_least: 90 %, based_on: interval}
+  - {where: {checks: G 10 %, attack: sign-flip}, of: detection_rate, at_most: 90 %, based_on: interval}
+  - where: {checks: G 1 %}
+    of: false_alarm_rate
+    more_than: {where: {checks: G 3 %}}

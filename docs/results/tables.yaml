@@ -1,0 +1,210 @@
+# The table that docs/results.md shows of each study.
+#   rows      the axes that label the rows
+#   where     the values of axes that are shown
+#   columns   an axis, or headings with values of axes and with `of`: a measure, `difference` or `worst`
+#   keep      further measures to keep
+two-thirds:
+  title: tolerated, of n =
+  rows: [adversary]
+  columns: hospitals
+majority-is-not-two-thirds:
+  title: tolerated, of n =
+  rows: [protocol.rule, adversary]
+  columns: hospitals
+hierarchical-trust:
+  title: tolerated, of 12
+  rows: [trust]
+  columns: {"silent, targeted": {faults: targeted}, "silent, random": {faults: random}, equivocating: {faults: two-faced}}
+weighted-votes:
+  title: votes per hospital
+  rows: [weights]
+  keep: [attack_cost]
+  columns: {equivocating tolerated: {aim: fork}, silent tolerated: {aim: halt}, cost of a fork: {aim: fork, of: attack_cost}}
+rational-hospitals:
+  title: least deposit
+  rows: [agreement]
+  where: {faulty: 6, faulty.incentives.reward: 0, hospitals: 13}
+  columns:
+    n = 7: {hospitals: 7}
+    n = 13: {}
+    n = 13, r = 150: {faulty.incentives.reward: 150}
+    cost of a fork, n = 13, deposit 100: {of: attack_cost}
+gradual-corruption:
+  title: n; % without a fork, partition of
+  rows: [hospitals]
+  columns:
+    35 s: {faulty.corruption.heal: 35 s}
+    55 s: {faulty.corruption.heal: 55 s}
+    75 s: {faulty.corruption.heal: 75 s}
+    95 s: {faulty.corruption.heal: 95 s}
+    cost of a fork: {of: attack_cost}
+weak-network:
+  title: "% forked, n ="
+  rows: [protocol.rule]
+  columns: hospitals
+liveness:
+  title: tolerated, of 16, within
+  rows: [protocol.name, leaders]
+  where: {protocol.round_timeout: 2 s}
+  columns: time_limit
+adaptive:
+  title: extra ms; silent hospitals
+  rows: [protocol.name]
+  where: {chosen: after a look, faulty: [1, 3, 5]}
+  columns: faulty
+random-liars:
+  title: "% surviving; probability of a fault"
+  rows: [trust, fault]
+  where: {together: alone, chance: [10 %, 30 %]}
+  columns: chance
+committee:
+  title: Byzantine share; % without a fork, n =
+  rows: [liars]
+  where: {hospitals: [7, 16, 31]}
+  columns: hospitals
+real-trust-graphs:
+  title: "% surviving; probability of a fault"
+  rows: [fault, together]
+  where: {chance: [10 %, 25 %]}
+  columns: chance
+round-latency:
+  title: median ms, n = 16
+  rows: [protocol.name]
+  where: {hospitals: 16, agreement: alone}
+  keep: [two_thirds_us]
+  columns: links
+network-loss:
+  title: "% decided in 10 s; loss"
+  rows: [protocol.name]
+  where: {agreement: after verdicts, said again after: 2 s, time_limit: 10 s, network.loss: [10 %, 30 %, 50 %]}
+  columns: network.loss
+proof-cost:
+  title: hospitals
+  rows: [hospitals]
+  where: {parameters: "109,001", proof: with}
+  keep: [busy_us, prove_us, check_peer_us]
+  columns:
+    ms per round: {proof: without}
+    with proofs: {}
+    ms verifying, whole run: {of: check_proof_us}
+    MB of proofs: {of: proof_bytes}
+price-of-secrecy:
+  title: updates
+  rows: [updates]
+  columns:
+    accuracy under sign flip: {attack: turned update x20}
+    "% backdoor success": {attack: backdoor, of: trigger_rate}
+    ms per block: {attack: none, of: round_us}
+    MB: {attack: none, of: bytes}
+tclearn-levels:
+  title: protection
+  rows: [protection]
+  where: {protection: [TCLearn-A, TCLearn-B, TCLearn-C]}
+  columns: {accuracy: {}, ms per block: {of: round_us}, MB: {of: bytes}}
+task-difficulty:
+  title: accuracy
+  rows: [task]
+  columns: &gain-and-loss
+    hospital with G: {faulty: 0, of: test_local_with_global}
+    coalition: {faulty: 0}
+    gain: {faulty: 0, of: test_gain}
+    effect of one attacker: {faulty: 1, of: difference}
+heart-disease:
+  title: accuracy
+  rows: [combined by]
+  columns: *gain-and-loss
+honest-majority:
+  title: gain; rule, attackers' knowledge
+  rows: [combined by, colluders know]
+  keep: [lowest_score]
+  columns:
+    0 of 10: {faulty: 0, of: test_gain}
+    "1": {faulty: 1, of: test_gain}
+    "3": {faulty: 3, of: test_gain}
+    "5": {faulty: 5, of: test_gain}
+    "7": {faulty: 7, of: test_gain}
+rules-against-attacks:
+  title: balanced accuracy
+  rows: [combined by]
+  columns: {no attack: {attack: none}, worst attack: {of: worst}, hospital with G: {attack: none, of: test_local_with_global}}
+checks-against-attacks:
+  title: check
+  rows: [check]
+  columns:
+    "% label flips stopped": {attack: turned labels, of: detection_rate}
+    accuracy: {attack: turned labels}
+    honest updates left out: {attack: turned labels, of: honest_left_out}
+    "% backdoor success": {attack: backdoor, of: trigger_rate}
+validation-ablation:
+  title: check
+  rows: [checks]
+  columns:
+    "% sign flips rejected": {attack: sign-flip, of: detection_rate}
+    "% honest rejected": {attack: nan, of: false_alarm_rate}
+    accuracy under sign flip: {attack: sign-flip}
+knows-the-rule:
+  title: gain
+  rows: [judged by]
+  keep: [final_score, false_alarm_rate]
+  columns:
+    no attack: {attacker: nobody, of: test_gain}
+    label flip: {attacker: turns labels, of: test_gain}
+    adaptive: {attacker: has read the rule, of: test_gain}
+usual-losses:
+  title: rule
+  rows: [rule]
+  columns:
+    "% honest rejected": {attack: sign-flip, of: false_alarm_rate}
+    "% sign flips rejected": {attack: sign-flip, of: detection_rate}
+    accuracy under adaptive attack: {attack: knows the rules}
+unlike-hospitals:
+  title: limit on loss
+  rows: [admission]
+  where: {attack: sign-flip}
+  columns: {"honest quarantined, of 5": {}, "% sign flips stopped": {of: detection_rate}, accuracy: {of: test_score}}
+norm-bound-sweep:
+  title: "% honest updates above the bound"
+  rows: [case]
+  where: {case: [rate 0.01, rate 0.03, rate 0.1]}
+  keep: [detection_rate, poisoned_over_rate]
+  columns: proof.norm_bound
+second-source:
+  title: defence
+  rows: [defence]
+  columns: {accuracy: {}}
+zkfl-pq:
+  title: accuracy; learning rate
+  rows: [protocol]
+  columns: training.learning_rate
+peer-review:
+  title: data
+  rows: [data are]
+  columns: {accuracy: {}, noisy updates accepted: {of: poisoned_accepted}}
+federated-pooled-local:
+  title: accuracy
+  rows: [patients, training.scheme]
+  columns:
+    coalition: {}
+    hospital alone: {of: test_local}
+    with G: {of: test_local_with_global}
+    pooled: {of: test_pooled}
+non-iid:
+  title: accuracy; α
+  rows: [training.scheme]
+  keep: [mean_score, false_alarm_rate]
+  columns: data.alpha
+sequential-vs-fedavg:
+  title: accuracy; rounds
+  rows: [training.scheme]
+  columns: rounds
+price-of-privacy:
+  title: ε
+  rows: [privacy.epsilon]
+  columns:
+    accuracy, record level: {privacy.level: record}
+    gain: {privacy.level: record, of: test_gain}
+    accuracy, hospital level: {privacy.level: hospital}
+dose-planning:
+  title: expected outcome, %
+  rows: [patients]
+  columns: {coalition: {}, hospital alone: {of: test_local}, pooled: {of: test_pooled}}
