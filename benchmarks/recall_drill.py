@@ -23,7 +23,7 @@ CASES = {
     "no attack, MLP, Dirichlet split": [
         "faults=[]",
         "model={kind: mlp}",
-        "data.partition=dirichlet",
+        "data={partition: dirichlet, alpha: 0.5}",
     ],
 }
 

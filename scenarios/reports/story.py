@@ -24,7 +24,7 @@ NAMES_MAX: Final = 4
 
 def story(run: RunResult, charged: Sequence[ProvenFault]) -> str:
     """Tell what happened in a run; empty where it left nothing to tell."""
-    sentences = [*_violated(run), *_convicted(charged), *_disturbed(run.scenario)]
+    sentences = [*_violated(run), *_recalled(run), *_convicted(charged), *_disturbed(run.scenario)]
     try:
         poisoned = list(_poisoned(run))
     except ReportError:
@@ -50,6 +50,12 @@ def _violated(run: RunResult) -> Iterator[str]:
     for name, each in run.facts.verdicts.items():
         if each.verdict == "violated":
             yield f"{name.capitalize()} was violated: {each.reason}"
+
+
+def _recalled(run: RunResult) -> Iterator[str]:
+    if recalls := run.facts.drill.recalls if run.facts.drill else ():
+        models = plural(sum(each.withdrawn for each in recalls), "model")
+        yield f"The coalition withdrew {models} in {plural(len(recalls), 'recall')}"
 
 
 def _convicted(charged: Sequence[ProvenFault]) -> Iterator[str]:
