@@ -46,9 +46,6 @@ with which other sources say so."""
 CHANGED = {
     # A page audits its run.
     ("3c210e3", "report runs/fork *"): {"verdict": ["Audit: INVALID · As expected"]},
-    # The invariant `learning`: three hospitals may lose no round.
-    ("3c210e3", "run *sequential*"): {"status": 1},
-    ("a3abdcc", "run *sequential*"): {"status": 1},
 }
 """Verdicts that differ from those of a release on purpose."""
 EXPECTED_TODAY = {

@@ -207,7 +207,7 @@ def by_agreement(trial: Trial, known: Course) -> Course:
             "tclearn.scenarios.agreement.run.node_of",
             lambda *given: Followed(given[2], make(*given)),
         )
-        patch.setattr("tclearn.scenarios.agreement.shared.values_of", values_of)
+        patch.setattr("tclearn.scenarios.agreement.payload.values_of", values_of)
         patch.setattr("tclearn.scenarios.agreement.payload.proposal_of", proposal_of)
         outcome = run_events(trial)
     findings: Mapping[Property, Any] = outcome.findings

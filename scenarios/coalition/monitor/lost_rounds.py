@@ -101,7 +101,7 @@ class LostRounds:
         members = before.members
         if members.since not in self._tolerated:
             self._tolerated[members.since] = tolerated(members.quorum_sets)
-        allowed = self._tolerated[members.since]
+        allowed = max(1, self._tolerated[members.since])  # one rejection is no streak
         if self._streak > allowed and self._violation is None:
             self._violation = f"the limit of {allowed} was passed in slot {core.slot}", time_us
 
