@@ -72,7 +72,7 @@ def record(folder: Path, only: Sequence[str]) -> None:
     _say("list", "list", "--json")
     names = [each["name"] for each in json.loads(Path("said/list").read_text("utf-8"))["scenarios"]]
     with _sources_unnamed():
-        for name in only or names:
+        for name in only or [each for each in names if each != "ten-years"]:  # it takes minutes
             _run(name)
         for what, words in () if only else ONCE.items():
             _say(what, *words)

@@ -66,7 +66,7 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "table-review",
         "opinions",
     ),
-    "Records and consent": ("arrivals", "patients-withdraw", "consent-ignored"),
+    "Records and consent": ("arrivals", "patients-withdraw", "consent-ignored", "ten-years"),
     "Screening and planning": ("screening", "dose-planning"),
 }
 """Scenarios by what they are about."""
@@ -100,6 +100,7 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "checks-against-attacks",
         "validation-ablation",
         "usual-losses",
+        "waiting-attacker",
         "knows-the-rule",
         "unlike-hospitals",
         "norm-bound-sweep",
@@ -112,6 +113,7 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "federated-pooled-local",
         "sequential-vs-fedavg",
         "non-iid",
+        "arriving-data",
         "price-of-privacy",
         "dose-planning",
     ),
