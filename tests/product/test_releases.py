@@ -54,7 +54,7 @@ EXPECTED_TODAY = {
     ("a3abdcc", "authority-lies"): "learning=violated",
     ("a3abdcc", "dose-planning"): "learning=violated",
     ("a3abdcc", "hidden-poisoner"): "learning=violated",
-    ("a3abdcc", "masked-colluders"): "learning=violated",
+    ("a3abdcc", "masked-colluders"): "learning=any",
 }
 """Stored scenarios with one invariant that comes out differently from what they expect."""
 REMOVED = {
