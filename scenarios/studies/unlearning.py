@@ -107,9 +107,8 @@ def excess_of(differences: Sequence[float]) -> AttackExcess | None:
     mean, error = fmean(differences), stdev(differences) / sqrt(len(differences))
     if not error:
         return None
-    reach, margin = (
-        error * student.ppf([(1 + CONFIDENCE) / 2, POWER], len(differences) - 1)
-    ).tolist()
+    quantiles = (student.ppf(each, len(differences) - 1) for each in ((1 + CONFIDENCE) / 2, POWER))
+    reach, margin = (error * float(each) for each in quantiles)
     return AttackExcess(mean, mean - reach, mean + reach, reach + margin)
 
 
