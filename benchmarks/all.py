@@ -64,7 +64,7 @@ def replication(fault: str, count: int, repeats: int, checkout: Path) -> Figures
 
 def full_round(checkout: Path) -> Figures:
     """One more round with training, signatures and ledger."""
-    output = python(checkout, "-m", "benchmarks.round_speed", "--repeat", "1").output
+    output = python(checkout, "-m", "benchmarks.round_speed").output
     yield "full round of 16 hospitals, SCP", float(re.findall(r"(\d+) ms", output)[0]), "ms"
 
 
@@ -125,17 +125,17 @@ def rows_of(workload: Workload, baseline: Path | None) -> Iterator[str]:
 
 def tables(options: argparse.Namespace) -> Iterator[tuple[str, str]]:
     """Yield lines of Markdown as they are measured, each with the name of its table."""
-    baseline, size = options.baseline, "quick" if options.quick else "full"
+    baseline = options.baseline
     for checkout in filter(None, (ROOT, baseline)):
         packages = (
             checkout / name for name in ("consensus", "crypto", "fl", "ledger", "scenarios")
         )
         python(checkout, "-m", "compileall", "-q", *packages)
     columns = ["work", "this version", *([baseline.name, "ratio"] if baseline else [])]
-    yield size, f"| {' | '.join(columns)} |\n|{'---|' * len(columns)}"
+    yield "workloads", f"| {' | '.join(columns)} |\n|{'---|' * len(columns)}"
     for name, workload in workloads(quick=options.quick).items():
         if not options.only or name in options.only:
-            yield from ((size, row) for row in rows_of(workload, baseline))
+            yield from (("workloads", row) for row in rows_of(workload, baseline))
     peers = [f"--{name}={path}" for name in ("byzfl", "flower") if (path := vars(options)[name])]
     if options.byzfl:
         words = "-m", "benchmarks.learning_speed", "--only=aggregation", peers[0]
@@ -167,6 +167,8 @@ def main() -> None:
     parser.add_argument("--only", nargs="+", choices=workloads(quick=True), help="these workloads")
     parser.add_argument("--write", action="store_true", help="update docs/performance.md")
     options = parser.parse_args()
+    if options.write and options.only:
+        parser.error("--write replaces the whole table; leave out --only")
     measured: dict[str, list[str]] = {}
     for name, line in tables(options):
         print(line, flush=True)

@@ -1,0 +1,1 @@
+"""One federated training in tclearn, ByzFL and Flower's simulation."""
