@@ -172,7 +172,8 @@ def test_the_make_targets_and_modules_that_a_document_names_exist(document: Path
     for target in re.findall(r"(?:`|\$ )make ([a-z]+)", text):
         assert target in targets, target
     for module in re.findall(r"python -m ((?:benchmarks|tests)[\w.]*)", text):
-        assert (ROOT / module.replace(".", "/")).with_suffix(".py").exists(), module
+        path = ROOT / module.replace(".", "/")
+        assert path.with_suffix(".py").exists() or (path / "__main__.py").exists(), module
 
 
 def test_every_file_that_the_architecture_names_exists() -> None:
