@@ -187,7 +187,7 @@ def _sections(report: AuditReport, place: Place) -> Iterator[tuple[str, Sequence
     yield "Convicted", faulty or ["The audited files convict no hospital."]
     levels = "; ".join(words for level, words in _LEVELS.items() if level <= report.level)
     head, *rows = coverage(report)
-    parts = (*checked(report), *passed_over(report), Table(head, rows))
+    parts: list[Part] = [*checked(report), *passed_over(report), Table(head, rows)]
     yield "Checks", [f"Requested: {levels}.", *parts]
     yield "Findings", [_list(tuple(found(report, place)))]
     yield "Not ruled out by this audit", [_list(report.not_ruled_out)]
