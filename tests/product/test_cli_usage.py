@@ -242,7 +242,8 @@ def test_any_width_shows_every_scenario(tmp_path: Path, columns: str) -> None:
         shown = [line.split()[0] for line in table.splitlines() if re.match("  [a-z]", line)]
         assert sorted(shown) == names
     if columns == "40":
-        assert max(map(len, done.stdout.splitlines())) <= 40
+        tables = done.stdout.partition("\n\n")[2]  # the commands above them stay whole
+        assert max(map(len, tables.splitlines())) <= 40
 
 
 @pytest.mark.parametrize("words", [["list"], ["--help"], ["run", "--help"]])
