@@ -6,10 +6,8 @@ from pathlib import Path
 import pytest
 
 from tests.core.test_fl_tables import HEART, SITES, clinics, written
-from tests.places import SHARED, needs
+from tests.places import needs
 from tests.product.program import called
-
-CASE = SHARED / "cases" / "23-data-of-real-centres" / "centres.csv"
 
 
 def scenario(folder: Path, *data: str, hospitals: str = "by-site") -> Path:
@@ -32,9 +30,14 @@ def test_the_hospitals_of_heart_disease_take_four_lines_of_yaml(tmp_path: Path) 
     assert "No row and no patient is in two sets." in out
 
 
-@needs(CASE)
 def test_a_table_of_centres_with_gaps_runs(tmp_path: Path) -> None:
-    source = (f"source: {CASE}", "label: status", "site: site")
+    sites = ("east", "north", "south", "west") * 60
+    rows = (
+        f"{site},{30 + row * 7 % 53},{row * 31 % 241 / 10 if row % 9 else ''},{int(row % 3 == 0)}"
+        for row, site in enumerate(sites)
+    )
+    written(tmp_path, ["site,age,dose,status", *rows], "centres.csv")
+    source = ("source: centres.csv", "label: status", "site: site")
     status, _, err = called("data", "check", scenario(tmp_path, *source))
     assert status == 2
     assert 'the cell is empty; add "" to data.missing.values to have it imputed' in err
