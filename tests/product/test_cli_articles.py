@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from tclearn import load_run
-from tclearn.crypto.classical import Suite
+from tclearn.crypto.classical import ClassicalSuite
 from tclearn.fl.training.numerics import pin
 from tclearn.scenarios.reports.dimensions import dimensions
 from tclearn.scenarios.reports.measured import measure
@@ -32,7 +32,7 @@ def test_the_learner_trains_without_a_source_that_was_tampered_with(tmp_path, st
 
 
 def test_tampering_that_goes_unnoticed_fails_the_command(tmp_path, monkeypatch) -> None:
-    monkeypatch.setattr(Suite, "is_signed", lambda *_: True)
+    monkeypatch.setattr(ClassicalSuite, "is_signed", lambda *_: True)
     done = tclearn("classical", cwd=tmp_path)
     assert (done.returncode, done.stdout.count("accepted")) == (1, 2)
 
