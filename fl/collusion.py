@@ -16,7 +16,7 @@ from .admission import Admission, are_too_long, class_losses, harms
 from .cohort import Samples
 from .model import ModelSpec
 
-STEPS = 1.25 ** torch.arange(-20, 21)
+STEPS = tuple(1.25**power for power in range(-20, 21))
 """Lengths that `within` tries, as multiples of what is wanted, ascending: 1 % to 87 times."""
 
 Passes = Callable[[torch.Tensor], torch.Tensor]
@@ -61,7 +61,7 @@ def min_max(honest: torch.Tensor) -> torch.Tensor:
 
 def within(wanted: torch.Tensor, passes: Passes) -> torch.Tensor:
     """Take the longest step toward what is wanted that the rules let through; else none."""
-    steps = STEPS[:, None] * wanted
+    steps = torch.tensor(STEPS)[:, None] * wanted
     let_through = steps[passes(steps)]
     return let_through[-1] if len(let_through) else torch.zeros_like(wanted)
 

@@ -1,5 +1,7 @@
 """What tells runs apart that may differ, and keeps equal ones equal."""
 
+import subprocess
+import sys
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -68,3 +70,18 @@ def test_every_module_counts_and_nothing_else(
 def test_agreement_alone_does_not_depend_on_what_learns() -> None:
     alone, learning = environment(learning=False), environment()
     assert learning.keys() - alone.keys() == {"torch", "processor", "MKL_CBWR", "arithmetic"}
+
+
+def test_importing_computes_nothing_with_torch() -> None:
+    """torch chooses its kernels at the first computation, which must come after `pin`."""
+    script = """
+import importlib, pkgutil, torch, tclearn.fl
+class Refuse(torch.overrides.TorchFunctionMode):
+    def __torch_function__(self, function, types, args=(), kwargs=None):
+        raise SystemExit(f"{function} ran on import")
+with Refuse():
+    for module in pkgutil.walk_packages(tclearn.fl.__path__, "tclearn.fl."):
+        importlib.import_module(module.name)
+"""
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, check=False)
+    assert done.returncode == 0, done.stderr
