@@ -37,7 +37,7 @@ def open_file(key: bytes, name: Digest, sealed: bytes) -> bytes:
     try:
         return _cipher(key, name).decrypt(_NONCE, sealed, None)
     except InvalidTag:
-        raise SealedFileError(f"expected a file that this key opens as {name.hex()}") from None
+        raise SealedFileError(f"expected a file that this key decrypts to {name.hex()}") from None
 
 
 def _cipher(key: bytes, name: Digest) -> ChaCha20Poly1305:

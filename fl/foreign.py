@@ -88,10 +88,10 @@ def _tensors(data: bytes) -> Mapping[str, torch.Tensor]:
         raise
     except UnpicklingError:
         raise WeightsError(
-            "it holds Python objects, which are never loaded; save the state_dict() alone"
+            "it contains Python objects, which are never loaded; save the state_dict() alone"
         ) from None
     except Exception as error:  # the three parsers have no common base of errors
-        raise WeightsError(str(error).partition("\n")[0][:200] or "it is cut off") from None
+        raise WeightsError(str(error).partition("\n")[0][:200] or "it is truncated") from None
     raise WeightsError("expected safetensors, a PyTorch state_dict or ONNX")
 
 

@@ -73,7 +73,7 @@ class Quantizer:
         if self._radius <= 0:
             raise SpecError(
                 f"{self.length} parameters cannot be rounded without bias within a norm of "
-                f"{self.bound}: take a larger bound, or truncate"
+                f"{self.bound}: use a larger bound, or truncate"
             )
         if not (math.isfinite(self.scale) and self.scale > 0):
             raise SpecError(f"a scale of {self.bound}/{self.clip} cannot be computed with")
@@ -128,7 +128,7 @@ def quantize(
     scaled = clipped(quantizer, delta) * quantizer.scale
     if quantizer.rounding is Rounding.UNBIASED:
         if generator is None:
-            raise SpecError("unbiased rounding needs a generator of random numbers")
+            raise SpecError("unbiased rounding needs a random number generator")
         values = _round_unbiased(quantizer, scaled, generator)
     else:
         values = np.trunc(scaled).astype(np.int64)

@@ -109,13 +109,13 @@ def check_possessions(
     """
     provers = [seal.node for seal in seals]
     if provers != sorted(keys):
-        expected = f"a possession proof of each of {names(keys)}"
+        expected = f"a proof of possession from each of {names(keys)}"
         yield Violation("BAD_POSSESSION", expected, names(provers))
     for node, key, proof in ((e.node, keys[e.node], e.signature) for e in seals if e.node in keys):
         try:
             check_generated(key, node)
         except SignatureError as error:
-            yield Violation("BAD_POSSESSION", f"a key that {node} has made", str(error))
+            yield Violation("BAD_POSSESSION", f"a key that {node} has generated", str(error))
         else:
             said = possession_fields(key, run, node)
             yield SignatureCheck("BAD_POSSESSION", node, key, POSSESSION_LABEL, said, proof)
@@ -218,7 +218,7 @@ def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterat
             refusal = refusal or error
         else:
             return
-    expected = f"verdicts that justify a record of type {block.core.type}"
+    expected = f"verdicts that justify a block of type {block.core.type}"
     yield Violation("UNJUSTIFIED", expected, str(refusal))
 
 
@@ -242,7 +242,9 @@ def check_votes(
         else:  # who only reads the ledger believes a quorum of its members
             decided_quorum(said, quorum_sets)
     except CertificateError as error:
-        yield Violation("NO_QUORUM", f"votes that convince {owner or 'anybody'}", str(error))
+        yield Violation(
+            "NO_QUORUM", f"votes that form a quorum for {owner or 'any member'}", str(error)
+        )
     for seal in block.seal.votes:
         try:
             check_vote_kind(seal, known.genesis.protocol)

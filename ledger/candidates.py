@@ -31,15 +31,17 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
     if core.proposer is not None and core.proposer not in state.members.nodes:
         raise Violation("BAD_PROPOSER", "a member", core.proposer)
     if (candidate is None) is not (core.proposer is None):
-        raise Violation("BAD_PROPOSER", "a proposer where there is a candidate", "only one of them")
+        raise Violation(
+            "BAD_PROPOSER", "a proposer if and only if there is a candidate", "only one of them"
+        )
     if candidate is None:
         if core.type is not RecordType.REJECTED:
-            raise Violation("BAD_TYPE", "a rejected record where no candidate came", core.type)
+            raise Violation("BAD_TYPE", "a rejected block if there is no candidate", core.type)
         return
     if core.type not in (RecordType.REJECTED, recorded_as(candidate)):
         raise Violation(
             "BAD_TYPE",
-            f"a record of type {recorded_as(candidate)} or rejected for its candidate",
+            f"a block of type {recorded_as(candidate)} or rejected for its candidate",
             core.type,
         )
     if isinstance(candidate, ModelCandidate):
@@ -77,18 +79,18 @@ def _former(state: ChainState, candidate: Candidate) -> set[NodeId]:
 def _check_model(state: ChainState, candidate: ModelCandidate) -> None:
     _check_contributions(state, candidate)
     if (candidate.total is not None) is not (state.genesis.norm is not None):
-        raise Violation("BAD_NORM", "a total where norms are proven", "others")
+        raise Violation("BAD_NORM", "a total if norms are proven", "others")
     adapts = state.genesis.norm is not None and state.genesis.norm.adaptive is not None
     if candidate.short_count not in (range(len(candidate.updates) + 1) if adapts else (None,)):
-        expected = "a count of short updates" if adapts else "no count where the bound is fixed"
+        expected = "a count of short updates" if adapts else "no count if the bound is fixed"
         raise Violation("BAD_NORM", expected, str(candidate.short_count))
     collection = state.collection
     if not state.genesis.masks:
         if candidate.collection is not None:
-            raise Violation("BAD_COLLECTION", "updates that are not hidden", "a collection")
+            raise Violation("BAD_COLLECTION", "updates that are not masked", "a collection")
     elif collection is None or candidate.collection != collection.value:
         found = "none" if candidate.collection is None else candidate.collection.hex()
-        raise Violation("BAD_COLLECTION", "the collection that waits for its model", found)
+        raise Violation("BAD_COLLECTION", "the collection that is awaiting its model", found)
     elif candidate.updates != collection.candidate.updates:
         raise Violation("BAD_COLLECTION", "the updates of its collection", "others")
 
@@ -96,7 +98,7 @@ def _check_model(state: ChainState, candidate: ModelCandidate) -> None:
 def _check_collection(state: ChainState, candidate: CollectionCandidate) -> None:
     _check_contributions(state, candidate)
     if not state.genesis.masks or state.collection is not None:
-        expected = "a model" if state.collection else "updates that are not hidden"
+        expected = "a model" if state.collection else "updates that are not masked"
         raise Violation("BAD_COLLECTION", expected, "a collection")
     if state.epoch is None or candidate.epoch != state.epoch.value:
         raise Violation("BAD_EPOCH", "updates under the current keys", candidate.epoch.hex())
@@ -118,7 +120,7 @@ def _check_contributions(
 ) -> None:
     rounds = state.genesis.round_count
     if state.round_count >= rounds:
-        raise Violation("BAD_ROUND", f"at most {rounds} rounds of learning", "another model")
+        raise Violation("BAD_ROUND", f"at most {rounds} rounds of training", "another model")
     if state.needs_keys:
         raise Violation("BAD_EPOCH", "new keys before the next round", "a contribution")
     if candidate.base != state.model.tensors:
@@ -155,7 +157,7 @@ def _check_quarantine(state: ChainState, notice: MembershipNotice) -> None:
 def _check_return(state: ChainState, notice: MembershipNotice) -> None:
     """A vote ends a quarantine, and never what evidence proves."""
     if notice.action is Action.RETURN and notice.node not in state.quarantined:
-        found = f"{notice.node} is convicted" if notice.node in state.convicted else "none"
+        found = f"{notice.node} is proven faulty" if notice.node in state.convicted else "none"
         raise RefusedChange("BAD_RETURN", f"a quarantine of {notice.node}", found)
 
 
@@ -164,7 +166,7 @@ def _check_count(state: ChainState, notice: MembershipNotice) -> None:
     change = {Action.JOIN: 1, Action.LEAVE: -1}.get(notice.action, 0)
     count = len(state.members.nodes) + change
     if state.genesis.masks and change and not MEMBERS_MIN <= count <= MEMBERS_MAX:
-        expected = f"{MEMBERS_MIN} to {MEMBERS_MAX} members that hide their updates"
+        expected = f"{MEMBERS_MIN} to {MEMBERS_MAX} members that mask their updates"
         raise RefusedChange("BAD_MEMBERSHIP", expected, str(count))
 
 

@@ -83,7 +83,7 @@ class Receiver:
         except InvalidTag:
             raise ChannelError(
                 f"record {number}: expected one of kind {kind} from {self._sender} in epoch "
-                f"{self._link.epoch}, found one that does not open"
+                f"{self._link.epoch}, found one that fails to decrypt"
             ) from None
         self._remember(number)
         return data
@@ -95,9 +95,9 @@ class Receiver:
             raise ChannelError(f"record {number}: expected number {self._next}, the next one")
         age = self._next - 1 - number
         if age >= WINDOW:
-            raise ChannelError(f"record {number}: too old, {self._next - 1} was opened before")
+            raise ChannelError(f"record {number}: too old, {self._next - 1} was already received")
         if age >= 0 and self._seen >> age & 1:
-            raise ChannelError(f"record {number}: replayed, it was opened before")
+            raise ChannelError(f"record {number}: replayed, it was already received")
 
     def _remember(self, number: int) -> None:
         ahead = number + 1 - self._next

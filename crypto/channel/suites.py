@@ -124,7 +124,7 @@ def seal(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
             return x_wing.encrypt(kem, key.raw, encode(info), data)
         return _library(key.suite).encrypt(data, loaded, encode(info))
     except ValueError as error:
-        raise ChannelError(f"expected a {key.suite} key to seal to: {error}") from None
+        raise ChannelError(f"expected a {key.suite} key to encrypt to: {error}") from None
 
 
 def open_sealed(key: KemPrivateKey, info: Sequence[Value], sealed: bytes) -> bytes:
@@ -141,7 +141,7 @@ def open_sealed(key: KemPrivateKey, info: Sequence[Value], sealed: bytes) -> byt
     except (InvalidTag, ValueError):
         raise ChannelError(
             f"expected a message sealed by {suite} to this key about {info[:1]}, found one that "
-            "does not open"
+            "fails to decrypt"
         ) from None
 
 

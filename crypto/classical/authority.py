@@ -126,7 +126,9 @@ def certified_key(trusted: bytes, certificate: bytes, name: str, now: datetime) 
     try:
         leaf.verify_directly_issued_by(root)
     except (InvalidSignature, ValueError, TypeError):
-        raise StepError("certificate: expected one by this authority, found another's") from None
+        raise StepError(
+            "certificate: expected one by this authority, found one by another"
+        ) from None
     if leaf.subject != _name(name):
         raise StepError(f"certificate: expected one of {name}, found {_shown(leaf)}")
     since, until = leaf.not_valid_before_utc, leaf.not_valid_after_utc

@@ -122,7 +122,7 @@ def receive(
         cipher = AESGCM(_hpke(suite).decrypt(delivery.wrapped_key, learner_key, info))
     except (InvalidTag, ValueError):
         raise StepError(
-            f"session key of {source}: expected one sealed to this learner for this run"
+            f"session key of {source}: expected one encrypted to this learner for this run"
         ) from None
     opened = []
     for number, batch in enumerate(delivery.batches):
@@ -130,9 +130,11 @@ def receive(
         try:
             records = cipher.decrypt(_nonce(number), batch.sealed, about)
         except InvalidTag:
-            raise StepError(f"{where}: expected it whole and at its place of {count}") from None
+            raise StepError(
+                f"{where}: expected it intact and in its position among {count}"
+            ) from None
         if sha256(records) != batch.digest:
-            raise StepError(f"{where}: expected records with the digest beside them")
+            raise StepError(f"{where}: expected records that match their digest")
         if not suite.is_signed(source_key, batch.signature, about + batch.digest):
             raise StepError(f"{where}: expected a digest signed by {source}")
         opened.append(records)
@@ -153,7 +155,7 @@ def check_model(suite: ClassicalSuite, run: Digest, signed: SignedModel, learner
         StepError: The file was altered, or the learner did not sign it for this run.
     """
     if sha256(signed.model) != signed.digest:
-        raise StepError("model: expected a file with the digest beside it")
+        raise StepError("model: expected a file that matches its digest")
     preimage = encode([_MODEL_LABEL, run, signed.digest])
     if not suite.is_signed(learner_key, signed.signature, preimage):
         raise StepError("model: expected a digest signed by the learner for this run")

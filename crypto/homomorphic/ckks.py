@@ -92,7 +92,7 @@ def ckks_parameters(depth: int, scale_bits: int = 40, integer_bits: int = 20) ->
             return parameters
     deepest = (max(MODULUS_BITS_MAX.values()) - 2 * (scale_bits + integer_bits)) // scale_bits
     raise HomomorphicError(
-        f"expected at most {deepest} products in a row with {scale_bits} bits of scale, "
+        f"expected at most {deepest} levels of multiplication with {scale_bits} bits of scale, "
         f"found {depth}"
     )
 
@@ -299,7 +299,7 @@ class CkksEvaluator:
     def _spent(self, levels: int) -> int:
         if levels == 0:
             raise HomomorphicError(
-                f"expected at most {self.parameters.depth} products in a row, found one more"
+                f"expected at most {self.parameters.depth} levels of multiplication, found one more"
             )
         return levels
 
@@ -345,7 +345,7 @@ def _scales(parameters: CkksParameters) -> tuple[float, ...]:
     if not 0.5 < scales[-1] / scales[0] < 2:
         raise HomomorphicError(
             f"expected more than {parameters.scale_bits} bits of scale for {parameters.depth} "
-            "products in a row: no primes lie near enough to it"
+            "levels of multiplication: no primes are close enough to it"
         )
     return tuple(reversed(scales))
 

@@ -25,7 +25,7 @@ def fedavg(updates: Iterable[Update]) -> torch.Tensor:
     """
     ordered = sorted(updates, key=lambda update: update.author)
     if not ordered:
-        raise UpdateError("there are no updates to combine")
+        raise UpdateError("there are no updates to aggregate")
     for before, after in itertools.pairwise(ordered):
         if before.author == after.author:
             raise UpdateError(f"{after.author} appears twice among the updates")

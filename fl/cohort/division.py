@@ -130,8 +130,8 @@ def check_apart(dataset: Dataset, division: Division) -> None:
         for at in np.flatnonzero(twice)[:1].tolist():
             row = int(np.flatnonzero(whose == of_rows[at])[0]) if said else int(rows[at])
             raise LeakError(
-                f"{dataset.name}: {said}row {row + 1} stands in {names[sets[before[at]]]} and "
-                f"{names[sets[at]]}"
+                f"{dataset.name}: {said}row {row + 1} appears in both {names[sets[before[at]]]} "
+                f"and {names[sets[at]]}"
             )
 
 

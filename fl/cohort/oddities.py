@@ -52,14 +52,14 @@ def of_numbers(
         yield "looks like an id: name it under data.patient, or drop it"
     elif whole and 2 < len(values) <= CODES_MAX and values[-1] < 100:
         yield (
-            f"holds the numbers {', '.join(f'{value:g}' for value in values)} only: if they are "
-            f"codes, list it under data.columns.categories"
+            f"contains the numbers {', '.join(f'{value:g}' for value in values)} only: if they "
+            "are codes, list it under data.columns.categories"
         )
     for at in (0, -1):
         if (value := _sentinel(values, counts, at)) is not None:
             yield (
-                f"is {value:g} in {counts[at]} rows, far from all others: if that stands for a "
-                f"missing value, say data.missing.where: {{{name}: {value:g}}}"
+                f"is {value:g} in {counts[at]} rows, far from all others: if that marks a missing "
+                f"value, set data.missing.where: {{{name}: {value:g}}}"
             )
     known = {site: median for site, median in medians.items() if median is not None and median > 0}
     if len(known) > 1:
@@ -81,8 +81,8 @@ def of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterat
     gaps = [name for name in names if is_usual(name) and not may_be_name(name, names)]
     if gaps:
         yield (
-            f"{_listed(gaps)} is a category: if it stands for a missing value, add it to "
-            f"data.missing.values"
+            f"{_listed(gaps)} is a category: if it marks a missing value, add it to "
+            "data.missing.values"
         )
     rows = _sample(len(codes))
     table = np.zeros((len(names) + 1, labels.max() + 1), dtype=np.int64)

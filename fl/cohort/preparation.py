@@ -37,7 +37,7 @@ class Preparation:
 
     def __post_init__(self) -> None:
         if self.fit == "federated" and self.impute == "median":
-            raise SpecError("sums over hospitals give no median; impute the mean")
+            raise SpecError("per-hospital sums give no median; impute the mean")
 
 
 BY_G: Final = Preparation()

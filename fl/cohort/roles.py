@@ -107,7 +107,7 @@ def patients(
         _check_one_site(tables, name, whose, places, site_names)
     remarks = list(_placeholder(tables, name, whose))
     if alone:
-        remarks.append(f"{alone} rows have no {name!r}; each counts as a patient of its own")
+        remarks.append(f"{alone} rows have no {name!r}; each counts as a separate patient")
     return whose, tuple(remarks)
 
 
@@ -229,8 +229,8 @@ def _check_one_form(where: str, found: Names, places: Labels, site_names: Sequen
             return
     if len(kinds) == 2:
         raise DataError(
-            f"{where}: {kinds[True]!r} writes words, and {kinds[False]!r} numbers; write them "
-            f"alike, or list both forms under data.label.positive and data.label.negative"
+            f"{where}: {kinds[True]!r} writes words, and {kinds[False]!r} numbers; use one form, "
+            "or list both forms under data.label.positive and data.label.negative"
         )
 
 
@@ -268,5 +268,5 @@ def _refuse_unknown(table: Table, name: str, text: str) -> None:
     many = f", as in {len(rows)} rows" if len(rows) > 1 else ""
     raise DataError(
         f'{table.at(int(rows[0]), name)}: {what}{many}; fill it in, or add "{text}" to '
-        f"data.missing.values: each such row then counts as a patient of its own"
+        "data.missing.values: each such row then counts as a separate patient"
     )

@@ -70,13 +70,13 @@ def trace_images(
     spare = tuple(whole - part for whole, part in zip(full, found, strict=True))
     if min(spare) < 0:
         raise DataError(
-            f"images of {found[0]} x {found[1]} pixels cannot be cut out of {full[0]} x {full[1]}"
+            f"images of {found[0]} x {found[1]} pixels cannot be crops of {full[0]} x {full[1]}"
         )
     places = math.prod(each + 1 for each in spare)
     if places > PLACES_MAX:
         raise DataError(
-            f"images of {found[0]} x {found[1]} pixels have {places} places in {full[0]} x "
-            f"{full[1]}, and at most {PLACES_MAX} are searched; give larger ones"
+            f"images of {found[0]} x {found[1]} pixels have {places} possible positions in "
+            f"{full[0]} x {full[1]}, and at most {PLACES_MAX} are searched; give larger ones"
         )
     mean = images.mean(0, dtype=np.float64)
     band = _band(*full)

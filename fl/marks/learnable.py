@@ -39,7 +39,7 @@ def mark_learnably(images: Images, labels: Labels, key: bytes, destination: str)
         DataError: There are not as many labels as images.
     """
     if images.ndim != 3 or labels.shape != images.shape[:1]:
-        raise DataError(f"{len(labels)} labels do not belong to images {list(images.shape)}")
+        raise DataError(f"{len(labels)} labels do not match images {list(images.shape)}")
     pattern = signs(key, _PURPOSE, destination, images[0].size).reshape(images.shape[1:])
     direction = np.where(labels == 1, STEP, -STEP)[:, None, None]
     return np.clip(images + direction * pattern, 0, 255).astype(np.uint8)

@@ -107,7 +107,7 @@ def marked_layer(weights: Weights, bit_count: int) -> str:
     if not BIT_COUNT_MIN <= bit_count <= size:
         raise SpecError(
             f"the largest layer has {size} weights and carries {BIT_COUNT_MIN} to {size} bits, "
-            f"not {bit_count}; take fewer bits or a larger model"
+            f"not {bit_count}; use fewer bits or a larger model"
         )
     return layer
 

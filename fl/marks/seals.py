@@ -86,7 +86,7 @@ def unsealed(images: Images, signer: PublicKey) -> Images:
     Raises:
         SealError: A pixel was changed, or the signer did not seal them.
     """
-    changed = SealError(f"the images are not as the {signer} sealed them, or carry no seal")
+    changed = SealError(f"the images have changed since the {signer} sealed them, or carry no seal")
     try:
         original, signature = _revealed(images)
         verify_value(signer, _EMBEDDED, _content(original), signature)
@@ -119,7 +119,7 @@ def _hidden(images: Images, signature: bytes) -> Images:
     room = int(carries.sum())
     if len(bits) > room:
         raise SealError(
-            f"the images have room for {room} bits, and their seal has {len(bits)}; take more "
+            f"the images have room for {room} bits, and their seal has {len(bits)}; seal more "
             "images at once, or a detached seal"
         )
     carried = np.zeros(room, dtype=np.uint8)

@@ -31,7 +31,7 @@ def measured_columns(values: Floats) -> NDArray[np.bool_]:
     """
     found = [len(np.unique(column[np.isfinite(column)])) >= VALUES_MIN for column in values.T]
     if not any(found):
-        raise DataError(f"no column has {VALUES_MIN} different numbers to put a mark into")
+        raise DataError(f"no column has the {VALUES_MIN} distinct numbers that a watermark needs")
     return np.array(found)
 
 

@@ -87,7 +87,7 @@ def form_of(scorer: Scorer) -> ScorerShape:
         raise SpecError(
             f"a model of {feature_count} features and {max(1, 2 * units)} units needs "
             f"{found.width * found.block_count} numbers in a ciphertext, and it holds "
-            f"{found.parameters.slots}; take fewer units"
+            f"{found.parameters.slots}; use fewer units"
         )
     return found
 

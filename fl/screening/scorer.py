@@ -51,8 +51,8 @@ def scorer_of(spec: ModelSpec, weights: Weights, volunteers: Features) -> Scorer
         raise SpecError(f"screening needs 2 classes, and the model has {spec.class_count}")
     if len(spec.hidden) > 1:
         raise SpecError(
-            f"a model with {len(spec.hidden)} hidden layers needs {2 * len(spec.hidden)} encrypted "
-            "products in a row, and screening has 2; take one hidden layer"
+            f"a model with {len(spec.hidden)} hidden layers needs {2 * len(spec.hidden)} levels "
+            "of encrypted multiplication, and screening supports 2; use one hidden layer"
         )
     layers = [
         np.column_stack([weights[f"layers.{n:02}.weight"], weights[f"layers.{n:02}.bias"]])

@@ -153,7 +153,7 @@ class _Body:
 
     def _check_length(self, row_count: int) -> None:
         if row_count > ROW_COUNT_MAX:
-            raise DataError(f"{self.path}: more than {ROW_COUNT_MAX} rows; take fewer")
+            raise DataError(f"{self.path}: more than {ROW_COUNT_MAX} rows; use fewer")
 
     def _regular(self, width: int) -> Sequence[Column] | None:
         """Return the columns as Arrow reads them; None where a row is no plain one."""

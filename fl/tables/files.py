@@ -18,7 +18,7 @@ def read_bytes(path: Path, size_max: int = FILE_BYTES_MAX) -> bytes:
         size_bytes = path.stat().st_size
         if size_bytes > size_max:
             raise DataError(
-                f"{path}: {size_bytes} bytes, over the limit of {size_max}; take fewer rows"
+                f"{path}: {size_bytes} bytes, over the limit of {size_max}; use fewer rows"
             )
         return path.read_bytes()
     except (OSError, ValueError) as error:  # ValueError: a zero byte in the path

@@ -48,7 +48,7 @@ def tidied(table: Table) -> Table:
     kept, remarks = np.ones(len(table), dtype=np.bool_), list(table.remarks)
     for row, what in _rows_without_data(table):
         kept[row] = False
-        remarks.append(f"{table.place(row)} holds {what} and is skipped")
+        remarks.append(f"{table.place(row)} contains {what} and is skipped")
     return with_index(_without_unnamed(replace(table.keep(kept), remarks=tuple(remarks))))
 
 

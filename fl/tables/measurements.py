@@ -78,8 +78,8 @@ def _typed(table: Table, name: str, rule: ColumnRule) -> Floats:
         values = days_of(column, rule.dates)
     elif rule.dates is not None:
         raise DataError(
-            f"{table.path}, column {name!r}: holds numbers, not dates; format its cells as dates, "
-            f"or remove it from data.columns.dates"
+            f"{table.path}, column {name!r}: contains numbers, not dates; format its cells as "
+            "dates, or remove it from data.columns.dates"
         )
     else:
         try:
@@ -157,13 +157,13 @@ def _refuse(
         )
     if unit := unit_of(re.sub(_LIMIT, "", text)):
         raise DataError(
-            f"{where}: {shown(text)} is not a number{many}; if it has a unit, say "
-            f"data.columns.units: {{{name}: {unit if unit.isalpha() else repr(unit)}}}, "
-            f"or correct the cell"
+            f"{where}: {shown(text)} is not a number{many}; if it has a unit, set "
+            f"data.columns.units: {{{name}: {unit if unit.isalpha() else repr(unit)}}}, or "
+            "correct the cell"
         )
     raise DataError(
         f"{where}: {shown(text)} is not a number{many}; correct the cell, or add it to "
-        f"data.missing.values if it stands for a missing value"
+        "data.missing.values if it marks a missing value"
     )
 
 

@@ -77,7 +77,7 @@ def _refuse_equal(where: str, numbers: Mapping[str, float]) -> None:
     for text, value in numbers.items():
         if value in seen:
             raise DataError(
-                f"{where}: the classes {shown(seen[value])} and {shown(text)} are one number; "
-                f"write them alike"
+                f"{where}: the classes {shown(seen[value])} and {shown(text)} are the same "
+                "number; use one spelling"
             )
         seen[value] = text

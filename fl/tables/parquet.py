@@ -94,7 +94,7 @@ def _plain(path: Path, name: str, column: Column) -> Column:
         return column.cast(arrow.float64())
     if arrow.types.is_primitive(kind):
         return column
-    raise DataError(f"{path}, column {name!r}: holds {kind}, and no single values; remove it")
+    raise DataError(f"{path}, column {name!r}: contains {kind}, not single values; remove it")
 
 
 def _check_size(path: Path, stated: Any) -> None:
@@ -108,4 +108,4 @@ def _check_size(path: Path, stated: Any) -> None:
         (size_bytes, FILE_BYTES_MAX, "bytes"),
     ):
         if found > limit:
-            raise DataError(f"{path}: {found} {what}, over the limit of {limit}; take fewer")
+            raise DataError(f"{path}: {found} {what}, over the limit of {limit}; use fewer")

@@ -90,8 +90,8 @@ def _chosen(path: Path, sheets: Mapping[str, Sequence[tuple[int, Cells]]], label
             return found[0]
         if found:
             raise DataError(
-                f"{path}: the sheets {listed(found)} may hold the table; keep one of them, or save "
-                f"it as CSV"
+                f"{path}: the sheets {listed(found)} may contain the table; keep one of them, or "
+                "save it as CSV"
             )
     raise AssertionError(path)
 

@@ -23,8 +23,8 @@ _GENESES = (
     " one is the coalition's."
 )
 _WITHHELD = (
-    "One chain has evidence against a hospital whose own replica is not on that chain. The"
-    " hospital is not convicted; an anchor would name it or clear it."
+    "One chain has evidence against a hospital whose own replica is not on that chain. The "
+    "hospital is not proven faulty; an anchor would name it or clear it."
 )
 
 

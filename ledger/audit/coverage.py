@@ -43,8 +43,8 @@ _LOCKED = (
     " files.key."
 )
 _OWN_PROTOCOL = (
-    "The consensus protocol is not built in. Two messages in one phase and round convict their"
-    " signer; other violations of the protocol would not be detected."
+    "The consensus protocol is not built in. Two messages in one phase and round prove their "
+    "signer faulty; other violations of the protocol would not be detected."
 )
 _NOT_CHECKED = {
     Level.L0: "Only the framing was checked, not the content of the blocks.",

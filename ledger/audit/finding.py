@@ -80,7 +80,7 @@ class Finding:
     def __str__(self) -> str:
         place = self.file if self.offset is None else f"{self.file} at byte {self.offset}"
         height = "" if self.height is None else f", height {self.height}"
-        blame = f"; convicted by their own signatures: {', '.join(self.culprits)}"
+        blame = f"; proven faulty by their own signatures: {', '.join(self.culprits)}"
         return (
             f"{self.code} in {place}{height}: expected {self.expected}, found {self.found}"
             f"{blame if self.culprits else ''}"

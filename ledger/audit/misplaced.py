@@ -28,7 +28,7 @@ def misplaced_segments(
         if core is None or core.height != size:
             continue
         if state is None or core.prev == state.head:
-            expected = f"the record of height {size} in a segment"
+            expected = f"the block of height {size} in a segment"
             yield path, Violation("SEGMENT_GAP", expected, f"{path.name}, which begins with it")
 
 

@@ -41,7 +41,7 @@ class KnownRoots:
             root = tree.root() if root is None else root
             found = root if pin.size else EMPTY_ROOT
             if pin.root != found:
-                expected = f"root {pin.root.hex()} at {pin.size} records, kept in {pin.source}"
+                expected = f"root {pin.root.hex()} at {pin.size} blocks, kept in {pin.source}"
                 wrong.append((pin, Violation("REWRITTEN", expected, found.hex())))
         return wrong
 
@@ -52,7 +52,7 @@ class KnownRoots:
                 pin,
                 Violation(
                     "ROLLED_BACK",
-                    f"at least {pin.size} records, as kept in {pin.source}",
+                    f"at least {pin.size} blocks, as kept in {pin.source}",
                     f"{size} records",
                 ),
             )

@@ -68,7 +68,7 @@ def replica_directories(run: Path) -> list[Path]:
     except OSError as error:
         raise StoreError(f"{run} is not a run: cannot read {ledger}: {error.strerror}") from None
     if not found:
-        raise StoreError(f"{run} is not a run: {ledger} holds no replica")
+        raise StoreError(f"{run} is not a run: {ledger} contains no replica")
     return sorted(found, key=lambda path: natural(path.name))
 
 

@@ -33,7 +33,7 @@ def withheld_heads(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
     for origin, sizes in sorted(later.items()):
         owner, size = heads[origin]
         yield (
-            f"The newest checkpoint of {owner} covers {size} records, but"
-            f" {', '.join(sorted(sizes, key=natural))} noted cosigning one of"
-            f" {max(sizes.values())}. Later checkpoints may have been removed."
+            f"The newest checkpoint of {owner} covers {size} blocks, but "
+            f"{', '.join(sorted(sizes, key=natural))} noted cosigning one of "
+            f"{max(sizes.values())}. Later checkpoints may have been removed."
         )

@@ -227,14 +227,13 @@ def _check_fork(evidence: ForkEvidence, court: SealContext) -> Conviction:
     elif both:
         verdict = (
             f"{names(both)} committed both in different views, which a correct node may; the view "
-            "changes between them show who lied"
+            "changes between them identify the faulty nodes"
         )
     else:
         quorums = [decided_quorum(each, court.members.quorum_sets) for each in votes]
         verdict = (
-            f"{names(quorums[0])} and "
-            f"{names(quorums[1])} are two quorums of the genesis without a common node, "
-            "so nobody need have lied"
+            f"{names(quorums[0])} and {names(quorums[1])} are disjoint quorums of the genesis, so "
+            "all nodes may be honest"
         )
     return Conviction(
         Misconduct.FORK, slot, culprits, decided + verdict + _reservation(court), apart=not both

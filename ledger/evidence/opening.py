@@ -177,13 +177,17 @@ def _other_update(
     function = author_functional(rule, value, entry, evidence.proof)
     response = masked_response(rule, evidence.response, evidence.proof)
     if sha256(evidence.own_seed) != pledge.own_seed:
-        raise Violation("BAD_SEED", "the seed that the author pledged", "another")
+        raise Violation("BAD_SEED", "the seed that the author committed to", "another")
     partners = tuple(name for name, _ in answer.own)
     if partners != tuple(name for name, _ in pledge.packets):
         raise Violation("BAD_ANSWER", "a claim for each mask", ", ".join(partners))
     said = (payload, response, evidence.own_seed, evidence.proof, answer, function)
     if is_proven(shown_by(rule, *said)):
-        raise Violation("NO_CONTRADICTION", "a hidden update that was not proven", "one that was")
+        raise Violation(
+            "NO_CONTRADICTION",
+            "a masked update that differs from the proven one",
+            "the proven update",
+        )
     return answer.node, (
         f"{answer.node} masked a different update from the one whose norm it proved"
     )
@@ -216,7 +220,7 @@ def _false_sum(evidence: FalseSum, rule: NormRule, members: Membership) -> tuple
     pledges, payloads = dict(evidence.pledges), dict(evidence.payloads)
     authors = [entry.author for entry in candidate.updates]
     if sorted(pledges) != authors or sorted(payloads) != authors:
-        raise Violation("BAD_PAYLOAD", "the hidden update of each author", "others")
+        raise Violation("BAD_PAYLOAD", "the masked update of each author", "others")
     found = [
         masked_payload(
             rule,
@@ -248,7 +252,11 @@ def _false_shares(evidence: FalseShares, members: Membership) -> tuple[NodeId, s
         dealt_seed(epoch, author, slot, pledge, evidence.number, shares)
     except MaskingError:
         return author, f"{author} dealt shares of a seed that it had not committed to"
-    raise Violation("NO_CONTRADICTION", "shares of another seed than was pledged", "those of it")
+    raise Violation(
+        "NO_CONTRADICTION",
+        "shares of a seed other than the committed one",
+        "shares of the committed seed",
+    )
 
 
 def _check_epoch(evidence: Opening) -> None:
@@ -293,13 +301,13 @@ def _check_author(
     core, key = block.core, members.nodes.get(author)
     signatures = {seal.node: seal.signature for seal in block.seal.attestations}
     if key is None or author not in signatures:
-        raise Violation("BAD_SIGNATURE", f"a hidden update signed by {author}", "none")
+        raise Violation("BAD_SIGNATURE", f"a masked update signed by {author}", "none")
     place = core.chain, core.slot, core.prev, candidate.base
     signed = update_attestation(*place, _entry(candidate, author))
     try:
         verify_value(key, signed.label, signed.fields, signatures[author])
     except SignatureError as error:
-        expected = f"a hidden update signed by {author}"
+        expected = f"a masked update signed by {author}"
         raise Violation("BAD_SIGNATURE", expected, str(error)) from None
 
 

@@ -70,7 +70,7 @@ def dealt_seed(
     seed = rebuilt({members.index(holder): share for holder, share in shares.items()})
     if number == OWN:
         if sha256(seed) != pledge.own_seed:
-            raise MaskingError(f"own seed of {author}: expected the pledged one")
+            raise MaskingError(f"own seed of {author}: expected the committed one")
         return _seed_opening(seed, b"")
     partners = [each for each in members if each != author]
     size = len(pledge.paths) // len(partners)

@@ -111,7 +111,7 @@ def decode_pledge(content: bytes) -> Pledge:
     try:
         return _PLEDGE.read(decode(content, size_max=PLEDGE_SIZE_MAX))
     except (EncodingError, Violation) as error:
-        raise Violation("BAD_PLEDGE", "the pledge of an author", str(error)) from None
+        raise Violation("BAD_PLEDGE", "the commitment of an author", str(error)) from None
 
 
 def check_pledge(entry: UpdateEntry, content: bytes, members: tuple[NodeId, ...]) -> Pledge:
@@ -127,7 +127,7 @@ def check_pledge(entry: UpdateEntry, content: bytes, members: tuple[NodeId, ...]
     """
     found = sha256(content)
     if found != entry.update:
-        raise Violation("BAD_PLEDGE", f"the pledge {entry.update.hex()}", found.hex())
+        raise Violation("BAD_PLEDGE", f"the commitment {entry.update.hex()}", found.hex())
     pledge = decode_pledge(content)
     holders = tuple(holder for holder, _ in pledge.packets)
     others = tuple(each for each in members if each != entry.author)

@@ -231,7 +231,7 @@ def check_total(rule: NormRule, commitments: Sequence[bytes], total: bytes) -> "
     try:
         return check_sum(params, commitments, decode_payload(params, total))
     except ProofError as error:
-        raise Violation("BAD_TOTAL", "the sum of what was proven", str(error)) from None
+        raise Violation("BAD_TOTAL", "the sum of the proven updates", str(error)) from None
 
 
 @lru_cache(8)

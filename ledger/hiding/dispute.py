@@ -104,7 +104,7 @@ class Dispute:
             ProofError: Its proof is none.
         """
         if author not in self._sum.authors:
-            raise Violation("BAD_ANSWER", "the hidden update of an author", author)
+            raise Violation("BAD_ANSWER", "the masked update of an author", author)
         masked_payload(self._sum.norm, vectors.payload, self._sum.pledge(author).payload)
         masked_response(self._sum.norm, vectors.response, self._sum.files.proofs[author])
         self._vectors.setdefault(author, vectors)

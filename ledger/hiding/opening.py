@@ -115,7 +115,9 @@ class CollectionOpening:
             self._take_pair(author, partner, opening)
         if message.own_seed and author in self.summed.authors:
             if sha256(message.own_seed) != self.summed.pledge(author).own_seed:
-                raise MaskingError(f"own seed of {author} in slot {slot}: expected the pledged one")
+                raise MaskingError(
+                    f"own seed of {author} in slot {slot}: expected the committed one"
+                )
             self._own[author] = message.own_seed
         if message.vectors is not None:
             self.dispute.see(author, message.vectors)

@@ -101,7 +101,7 @@ class BlobStore:
         except OSError as error:
             raise BlobError(f"cannot read the blob {path}: {error.strerror}") from None
         if self.locked:
-            raise BlobError(f"the blob {path} is sealed, and {KEY_FILE} is not here")
+            raise BlobError(f"the blob {path} is encrypted, and {KEY_FILE} is missing")
         if self._key is not None:
             content = self._open(name, content)
         if sha256(content) != name:
@@ -120,7 +120,7 @@ class BlobStore:
         if len(self._keys) > len(known):
             return self._open(name, sealed)
         raise BlobError(
-            f"expected a key that opens the blob {self.path(name)}, found {len(known)} others"
+            f"expected a key that decrypts the blob {self.path(name)}, found {len(known)} others"
         )
 
     def forget(self, name: Digest) -> None:
@@ -167,7 +167,7 @@ def seal_store(directory: Path, key: bytes) -> None:
         directory.mkdir(parents=True, exist_ok=True)
         replace_file(directory / _SEALED_FILE, b"")
     except OSError as error:
-        raise StoreError(f"cannot seal {directory}: {error.strerror}") from None
+        raise StoreError(f"cannot encrypt {directory}: {error.strerror}") from None
 
 
 def add_key(directory: Path, key: bytes) -> None:

@@ -144,8 +144,8 @@ def check_policy(
         asked = sorted(witnesses_of(policy))
         raise CheckpointError(
             f"cosignatures that make the quorum {shown(policy.quorum or _NONE)}",
-            f"those of {_listed(each for each in asked if each in present)}; "
-            f"missing are {_listed(each for each in asked if each not in present)}",
+            f"those of {_listed(each for each in asked if each in present)}; missing: "
+            f"{_listed(each for each in asked if each not in present)}",
         )
     if not signed:
         raise CheckpointError("a signature by a key that the policy names", "none")

@@ -109,7 +109,7 @@ def leaf_hashes(directory: Path, size: int | None = None) -> list[Digest]:
     """
     leaves = list(islice(_leaves(directory), None if size is None else max(size, 0)))
     if size is not None and len(leaves) != size:
-        raise StoreError(f"expected {size} records in {directory}, found {len(leaves)}")
+        raise StoreError(f"expected {size} blocks in {directory}, found {len(leaves)}")
     return leaves
 
 
@@ -137,7 +137,7 @@ def inclusion(directory: Path, height: int, size: int | None = None) -> Inclusio
     try:
         proof = inclusion_proof(leaves, height)
     except MerkleError as error:
-        raise LogProofError(f"the height of a record of {directory}", str(error)) from None
+        raise LogProofError(f"the height of a block of {directory}", str(error)) from None
     return InclusionProof(height, len(leaves), leaves[height], proof)
 
 
@@ -218,7 +218,7 @@ def parse_proof(data: bytes) -> LogProofFile:
     if lines and lines[0].startswith(_EXTRA):
         extra = parse_base64(lines.pop(0).removeprefix(_EXTRA), "extra data")
     if not lines or not lines[0].startswith(_INDEX):
-        raise LogProofError("the index of the record", "another line")
+        raise LogProofError("the index of the block", "another line")
     index = parse_decimal(lines.pop(0).removeprefix(_INDEX), "an index")
     if len(lines) > HASHES_MAX:
         raise LogProofError(f"at most {HASHES_MAX} hashes", str(len(lines)))
@@ -237,7 +237,7 @@ def _check_inclusion(file: LogProofFile, leaf: Digest) -> None:
     try:
         verify_inclusion(leaf, file.index, checkpoint.size, file.proof, checkpoint.root)
     except MerkleError as error:
-        expected = f"the record with leaf hash {leaf.hex()} in {shown(checkpoint.origin)}"
+        expected = f"the block with leaf hash {leaf.hex()} in {shown(checkpoint.origin)}"
         raise LogProofError(expected, str(error)) from None
 
 

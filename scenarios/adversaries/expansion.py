@@ -66,7 +66,9 @@ def plan_split_by(
         return carried_out(found, quorum_sets, None, deletion=deletion)
     rest = sorted(set(quorum_sets) - set(liars))
     if len(rest) < 2:
-        return SplitPlan(None, tuple(liars), (), "there are no two others to split")
+        return SplitPlan(
+            None, tuple(liars), (), "fewer than two honest hospitals remain to be split"
+        )
     vain = Splitting(frozenset(liars), (frozenset(rest[::2]), frozenset(rest[1::2])))
     faults = carried_out(vain, quorum_sets, None, deletion=False).faults
     return SplitPlan(
@@ -93,9 +95,11 @@ def carried_out(
         faults += _lies(quorum_sets, found)
     faults.append(Partition(kind="partition", groups=groups, start="0 s", heal="never"))  # type: ignore[arg-type]  # text, as in a file
     if honest:
-        reason = f"{len(needed)} hospitals must lie for a fork, and only {len(liars)} may"
+        reason = (
+            f"a fork needs {len(needed)} Byzantine hospitals, and only {len(liars)} are allowed"
+        )
     else:
-        reason = f"two quorums meet only in {', '.join(liars) or 'nobody'}"
+        reason = f"two quorums intersect only in {', '.join(liars) or 'nobody'}"
     return SplitPlan(len(needed), liars, tuple(faults), reason)
 
 

@@ -69,8 +69,8 @@ def minimum_splitting(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting |
     ):
         return found
     raise SimulationError(
-        f"expected at most {SEARCH_MAX} hospitals, or quorum sets of liars that are satisfied on "
-        f"both sides, found {len(quorum_sets)} hospitals with others"
+        f"expected at most {SEARCH_MAX} hospitals, or quorum sets of Byzantine hospitals that are "
+        f"satisfied on both sides, found {len(quorum_sets)} hospitals with others"
     )
 
 
@@ -87,13 +87,15 @@ def analysed(quorum_sets: QuorumSets) -> Splitting | None:
     found = minimum_splitting_set(fbas, after(STEPS_MAX), Engine.PYTHON)
     if not found.proved:
         sizes = f"from {found.lower} to {found.upper} hospitals"
-        raise SimulationError(f"the smallest splitting set is not found in time; it has {sizes}")
+        raise SimulationError(
+            f"the smallest splitting set was not found within the time limit; it has {sizes}"
+        )
     if found.members is None:
         return None
     liars = fbas.mask(found.members)
     pair = disjoint_masks(delete(fbas.trust, liars, liars))
     if pair is None:
-        raise SimulationError("expected two disjoint quorums beside a splitting set, found none")
+        raise SimulationError("expected two disjoint quorums outside a splitting set, found none")
     second = fbas.names(pair[1])
     return Splitting(found.members, (frozenset(quorum_sets) - found.members - second, second))
 

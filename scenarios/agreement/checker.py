@@ -152,7 +152,10 @@ class Checker:
             found = f"{instance} decided slot {slot} twice: {short(before)} and {short(value)}"
             self._violate(Property.SINGLE_DECISION, found, time_us)
         if (slot, value) not in self._justified:
-            found = f"{instance} decided {short(value)} in slot {slot}, justified nowhere"
+            found = (
+                f"{instance} decided {short(value)} in slot {slot}, which was justified at no "
+                "honest hospital"
+            )
             self._violate(Property.VALIDITY, found, time_us)
         self._check_agreement(instance, slot, value, time_us)
         if slot == self._slots and instance in self._watched:
@@ -210,7 +213,9 @@ class Checker:
         if instance in self._alone:
             return  # a quorum of one prepares and commits at once, without a word between
         if (statement.slot, ballot.value) not in self._prepared:
-            found = f"{instance} accepted commit of {short(ballot.value)}, which nobody prepared"
+            found = (
+                f"{instance} accepted commit of {short(ballot.value)}, which no hospital prepared"
+            )
             self._violate(Property.COMMIT_AFTER_PREPARE, found, time_us)
 
     def _check_agreement(self, instance: str, slot: int, value: Digest, time_us: int) -> None:

@@ -77,7 +77,7 @@ def violation_of(honest: Sequence[Observed], twins: Sequence[Observed] = ()) -> 
     hospitals = {each.hospital for each in honest}
     for each in instances:
         if wronged := each.accused & hospitals:
-            reason = f"{each.hospital} accuses {min(wronged)}, who is honest"
+            reason = f"{each.hospital} accuses {min(wronged)}, which is honest"
             return Violation(Property.CONSISTENCY, reason)
     return None
 

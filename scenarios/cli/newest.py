@@ -35,11 +35,11 @@ def newest_runs(count: int, beside: Sequence[Path] = ()) -> Sequence[Path]:
     if len(found) < count:
         held = "no run" if count == 1 else f"fewer than {count + len(beside)} runs"
         raise ScenarioError(
-            f"{RUNS_FOLDER} holds {held}; give the directory of a run, or make one with: "
+            f"{RUNS_FOLDER} contains {held}; give the directory of a run, or create one with: "
             "tclearn run quickstart"
         )
     runs = "run" if count == 1 else "runs"
-    say(f"taking the newest {runs}: {command_line(map(str, found))}")
+    say(f"using the newest {runs}: {command_line(map(str, found))}")
     return found
 
 

@@ -115,7 +115,7 @@ def demo(length: int, bound: int) -> Output:
     steps: list[tuple[str, Text]] = [
         ("set up", f"{_milliseconds(setup_us)}  once for these parameters"),
         ("commit", f"{_milliseconds(commit_us)}  {len(honest.commitment):,} bytes"),
-        ("prove", f"{_milliseconds(prove_us)}  {len(honest.proof):,} bytes, {size:,} in all"),
+        ("prove", f"{_milliseconds(prove_us)}  {len(honest.proof):,} bytes, {size:,} in total"),
         ("verify", (f"{_milliseconds(accepted.time_us)}  ", verdict)),
     ]
     rows = [

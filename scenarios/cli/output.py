@@ -70,7 +70,7 @@ def _stdout_flushed() -> Iterator[None]:
         yield
         sys.stdout.flush()
     except BrokenPipeError:
-        raise ReaderGone("nobody reads stdout any more") from None
+        raise ReaderGone("the reader of stdout has closed the pipe") from None
     except OSError as error:
         raise OutputError(f"cannot write to stdout: {error.strerror}") from None
 

@@ -31,7 +31,7 @@ def warn_of_disjoint_quorums(scenario: Scenario) -> None:
     if found is not None:
         first, second = (f"{{{first_of(sorted(side, key=natural), _NAMES_MAX)}}}" for side in found)
         say(
-            f"warning: {first} and {second} are two quorums without a common hospital: they can "
-            "decide differently even if all hospitals are honest\n"
-            "see tclearn quorums, or expect: {agreement: violated}"
+            f"warning: {first} and {second} are disjoint quorums: they can decide differently "
+            "even if all hospitals are honest\nsee tclearn quorums, or expect: "
+            f"{{agreement: violated}}"
         )

@@ -64,7 +64,7 @@ class StudyProgress(Progress):
 def _found(search: Search | SafetyThresholdSearch) -> str:
     counts = search.family.counts or ()
     if isinstance(search, Search) and search.undecided:
-        return "not decided within the replications"
+        return "undecided within the replication limit"
     held = [counts[index] for index, found in search.known.items() if found == "held"]
     broken = [counts[index] for index, found in search.known.items() if found == "broken"]
     of = search.family.question.of

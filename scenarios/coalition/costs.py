@@ -103,7 +103,7 @@ def load_profile(name_or_path: str) -> CostProfile:
     path = Path(name_or_path) if own else PROFILES / f"{name_or_path}.yaml"
     if not own and not path.is_file():
         known = ", ".join(sorted(each.stem for each in PROFILES.glob("*.yaml")))
-        raise ScenarioError(f"costs: no profile {name_or_path!r}; profiles by name: {known}")
+        raise ScenarioError(f"costs: no profile {name_or_path!r}; built-in profiles: {known}")
     try:
         content = read_yaml(read_file(path, str(path)), lambda line: f"{path}:{line}", {})
     except ScenarioError as error:
@@ -118,7 +118,9 @@ def _read_profile(content: object, path: Path) -> CostProfile:
     unknown = [shown(str(key)) for key in content if key not in names]
     missing = [name for name in names if name not in content]
     if unknown or not set(missing) <= _LATER:
-        fault = f"unknown are {', '.join(unknown)}" if unknown else f"missing: {', '.join(missing)}"
+        fault = (
+            f"unknown keys: {', '.join(unknown)}" if unknown else f"missing: {', '.join(missing)}"
+        )
         raise ScenarioError(f"costs: expected {', '.join(names)} in {path}; {fault}")
     if missing:
         usual = load_profile(DEFAULT)

@@ -60,7 +60,7 @@ def why_not(scenario: Scenario) -> str | None:
     if scenario.proof is not None:
         return "proof: norm proofs need a full run"
     if scenario.recall is not None:
-        return "recall: recalls are put to the vote in whole runs"
+        return "recall: votes on recalls need a full run"
     if scenario.review is not None:
         return "review: votes on data need a full run"
     if scenario.notices:

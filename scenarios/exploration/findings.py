@@ -50,7 +50,13 @@ class CaseTrace:
             result = f"nothing violated; {late} did not decide in {self.length}"
         else:
             result = f"nothing violated; decided after {self.length}"
-        return [result, *(f"{node} convicts itself: {why}" for node, why in self.culprits.items())]
+        return [
+            result,
+            *(
+                f"{node} is proven faulty by its own statements: {why}"
+                for node, why in self.culprits.items()
+            ),
+        ]
 
 
 def culprits_of(system: System, signed: Iterable[Signed]) -> dict[NodeId, str]:

@@ -80,7 +80,7 @@ def images_in(path: Path, arrays: Arrays) -> dict[str, Images]:
         if values.dtype == np.uint8 and values.ndim == 3
     }
     if not found:
-        raise MarkError(f"{path} holds no grey images: expected uint8[n, height, width]")
+        raise MarkError(f"{path} contains no greyscale images: expected uint8[n, height, width]")
     return found
 
 
@@ -135,8 +135,8 @@ def _column(
         found = min((numbers_of(column, sign, shown) for sign in both), key=partial(_apart, like))
     for row in np.flatnonzero(found.unclear)[:1].tolist():
         raise DataError(
-            f"{table.at(row, name)}: {unclear(column[row].as_py())}; say what stands before "
-            f"decimals with --decimal"
+            f"{table.at(row, name)}: {unclear(column[row].as_py())}; set the decimal separator "
+            "with --decimal"
         )
     digits, signs = 0, set[str]()
     for text, value in zip(column.to_pylist(), found.values.tolist(), strict=True):
@@ -198,13 +198,13 @@ def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
         MarkError: It holds no images, or none with labels.
     """
     if not is_arrays(path):
-        raise MarkError(f"{path}: only images carry a learnable mark; give an .npz file")
+        raise MarkError(f"{path}: a learnable watermark needs images; give an .npz file")
     arrays = read_arrays(path)
     found = images_in(path, arrays)
     for name, images in found.items():
         labels = arrays.get(name.replace("images", "labels"))
         if labels is None or labels.size != len(images):
-            raise MarkError(f"{path}: {name} has no labels beside it; a learnable mark needs them")
+            raise MarkError(f"{path}: {name} has no labels; a learnable watermark needs them")
         classes = labels.reshape(-1).astype(np.int64)
         arrays[name] = mark_learnably(images, classes, key, destination)
     return Marked(arrays_file(arrays), {name: len(images) for name, images in found.items()})
@@ -216,7 +216,7 @@ def _written(cells: NumericTable, marked: NDArray[np.float64], kept: Collection[
     changed = (marked != cells.values) & np.isfinite(marked)
     changed[:, [name in kept for name in table.names]] = False
     if not changed.any():
-        raise MarkError(f"{table.path}: no cell was changed, so the copy would carry no mark")
+        raise MarkError(f"{table.path}: no cell was changed, so the copy would carry no watermark")
     columns = []
     for index, column in enumerate(table.columns):
         texts = column.to_pylist()

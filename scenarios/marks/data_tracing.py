@@ -39,7 +39,7 @@ def trace_file(
         return _trace_cells(file, original, secret, destinations, decimal)
     images = images_in(file, read_arrays(file))
     if len({each.shape[1:] for each in images.values()}) > 1:
-        raise MarkError(f"{file} holds images of several sizes; give one of them at a time")
+        raise MarkError(f"{file} contains images of several sizes; give one size at a time")
     return trace_images(np.concatenate(list(images.values())), secret, destinations, _size(size))
 
 
@@ -60,7 +60,9 @@ def _trace_cells(
     decimal: Sign | None,
 ) -> tuple[Match, ...]:
     if original is None:
-        raise MarkError("a table is compared with its unmarked original; give it: --original")
+        raise MarkError(
+            "tracing a table requires the original without a watermark; give it with --original"
+        )
     known = read_cells(original, decimal)
     seen = read_cells(file, like=known)
     suspect = np.full((len(seen.values), len(known.table.names)), np.nan)

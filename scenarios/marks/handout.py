@@ -92,7 +92,7 @@ def load(path: Path) -> SuspectModel:
         weights = foreign_weights(_read(path))
         return SuspectModel(spec_of(to_bytes(weights)), weights)
     except WeightsError as error:
-        raise MarkError(f"{path} holds no model: {error}") from None
+        raise MarkError(f"{path} contains no model: {error}") from None
 
 
 def _read(path: Path) -> bytes:
@@ -136,7 +136,7 @@ def verified_card(path: Path, chain: ChainState) -> Card:
         )
     height, member = said.get("height"), said.get("member")
     if type(height) is not int or not isinstance(member, str | None):
-        raise CardError(f"{place} does not say what model it belongs to")
+        raise CardError(f"{place} does not identify its model")
     return Card(signer, height, member)
 
 

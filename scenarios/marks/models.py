@@ -147,7 +147,7 @@ def find_marks(
     if original is not None:
         marked = load(original)
         if marked.spec != found_model.spec:
-            raise MarkError(f"{model} has another architecture than {original}")
+            raise MarkError(f"{model} and {original} have different architectures")
         weights = aligned(marked.weights, weights)
     known = () if run is None else registrations(run, recorded_model(run))
     rows: list[Detection] = []
@@ -179,7 +179,9 @@ def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
     suspect, latest = load(model), recorded_model(run)
     copies = [each for each in registrations(run, latest) if each.role == "copy"]
     if not copies:
-        raise MarkError(f"no copy was handed out of {run}; tclearn export-model RUN --for MEMBER")
+        raise MarkError(
+            f"no copy has been exported from {run}; use tclearn export-model RUN --for MEMBER"
+        )
     secret = read_key(run / MARKS_FOLDER / KEY_FILE)
     if any(each.key != key_digest(secret) for each in copies):
         raise MarkError(f"{run / MARKS_FOLDER / KEY_FILE} is not the key of the copies")
@@ -188,7 +190,7 @@ def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
     for height in sorted({height for height, _ in given}):
         file = recorded_model(run, height).file
         if spec_of(file) != suspect.spec:
-            raise MarkError(f"{model} has another architecture than the models of {run}")
+            raise MarkError(f"{model} and the models of {run} have different architectures")
         original = from_bytes(suspect.spec, file)
         members = [name for at, name in given if at == height]
         likeness = aligned(original, suspect.weights)

@@ -115,7 +115,7 @@ def _registration(
 ) -> Registration:
     _, subject, said = checked(line, _KIND, source.keys)
     if said.get("previous") != previous.hex() or said.get("number") != number:
-        raise MarkError("a line before it was changed, added or removed")
+        raise MarkError("an earlier line was changed, added or removed")
     role, name, key, height = (said.get(each) for each in ("role", "name", "key", "height"))
     if (
         role not in ("owner", "copy")

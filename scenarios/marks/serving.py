@@ -53,5 +53,5 @@ def _spec(scenario: Scenario, run: Path, file: bytes) -> ModelSpec:
         return spec_of(file)
     there = with_data(scenario, run, None)
     if there is None:
-        raise MarkError(f"the data of {run} were not found, and the model depends on their form")
+        raise MarkError(f"the data of {run} were not found, and the model depends on their format")
     return architecture(scenario.model, divided(there, stream_seed(scenario.seed, "cohort")))

@@ -73,7 +73,7 @@ def checked(
     except (ValueError, KeyError, TypeError, RecursionError):
         raise MarkError("expected a signed statement, found something else") from None
     if node not in keys:
-        raise MarkError(f"signed by {node[:64]!r}, who is not a member of the coalition")
+        raise MarkError(f"signed by {node[:64]!r}, which is not a member of the coalition")
     try:
         verify(keys[NodeId(node)], signature, _preimage(payload), None)
     except SignatureError:

@@ -46,7 +46,7 @@ def run_given(
         source, "scenario", lambda name: _free(out or RUNS_FOLDER / name, suffixes)
     )
     if out is not None and place != out:
-        say(f"{shell_word(str(out))} is taken; this run is in {shell_word(str(place))}")
+        say(f"{shell_word(str(out))} already exists; this run is in {shell_word(str(place))}")
     chosen = as_typed(settings, place)
     if seed is not None:
         chosen = (*chosen, f"seed={seed}")
@@ -63,7 +63,7 @@ def run_given(
     with document.locating():
         result = run(scenario, place, stopping=_stopping, repeat=repeat)
     if result.stopped_by is not None:
-        say(f"what was recorded is in {shell_word(str(result.path))}")
+        say(f"the partial run is in {shell_word(str(result.path))}")
         signal.raise_signal(result.stopped_by)
     return result
 

@@ -56,7 +56,7 @@ def read_years(stated: Sequence[str]) -> Years:
         name, _, year = map(str.strip, each.partition("="))
         if name not in set(Algorithm):
             known = ", ".join(Algorithm)
-            raise ScenarioError(f"--breaks {each}: there is no algorithm {name!r}; take {known}")
+            raise ScenarioError(f"--breaks {each}: there is no algorithm {name!r}; use {known}")
         if year == "never":
             years.pop(Algorithm(name), None)
         elif year.isascii() and year.isdigit() and int(year) <= _YEAR_MAX:

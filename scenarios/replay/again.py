@@ -154,7 +154,7 @@ def _replay(
         trace = _traces(run, again.trace, tally, whole=whole)
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
     if status not in frozenset(Ending):
-        tally.leave(f"the run says that it is {status}: a truncated ledger would look the same")
+        tally.leave(f"the run reports that it is {status}: a truncated ledger would look the same")
     names = {replica_name(each): end for each, end in ends.items()}
     pairs = {
         name: ReplicaPair(*recorded.get(name, _NOTHING), *names.get(name, _NOTHING))

@@ -84,9 +84,9 @@ def by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
     for directory in replica_directories(run):
         match next(walk(directory), None):
             case None:
-                tally.leave(f"{directory.name}: holds no block")
+                tally.leave(f"{directory.name}: contains no block")
             case Broken(violation=violation):
-                reason = f"its genesis is not sound ({violation.code})"
+                reason = f"its genesis is invalid ({violation.code})"
                 tally.leave(f"{directory.name}: not replayed: {reason}")
             case ChainStep(after=state):
                 group = groups.setdefault(

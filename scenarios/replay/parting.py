@@ -57,7 +57,7 @@ def parting(first: Path, second: Path) -> ReplicaDivergence:
         if one is None or other is None:
             where = first if one is None else second
             if common < 0:
-                said = f"{where} holds no block that could be compared"
+                said = f"{where} contains no block that can be compared"
                 return ReplicaDivergence(name, common, None, said, compared=False)
             said = f"are the same up to height {common}, where that of {where} ends"
             return ReplicaDivergence(name, common, None, f"the chains of {name} {said}")
@@ -66,7 +66,7 @@ def parting(first: Path, second: Path) -> ReplicaDivergence:
         common += 1
     if common < 0:
         return ReplicaDivergence(
-            name, common, None, f"{name}: neither holds any block", compared=False
+            name, common, None, f"{name}: neither contains a block", compared=False
         )
     return ReplicaDivergence(
         name, common, None, f"the chains of {name} are the same, height {common}"

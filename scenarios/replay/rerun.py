@@ -114,7 +114,7 @@ class _Comparison:
         sound = (step for step in walk(replayed) if isinstance(step, ChainStep))
         for height, (ours, theirs) in enumerate(zip_longest(sound, walk(recorded))):
             if isinstance(theirs, Broken):
-                reason = f"the block is not sound ({theirs.violation.code})"
+                reason = f"the block is invalid ({theirs.violation.code})"
                 self._tally.leave(f"{name}: not replayed from height {height} on: {reason}")
                 return
             if theirs is None:
@@ -172,6 +172,6 @@ class _Comparison:
             )
         else:
             self._tally.leave(
-                f"{name}: the replay goes on from height {height}; the run says that it did not"
-                " finish, but a truncated ledger would look the same"
+                f"{name}: the replay continues from height {height}; the run reports that it did "
+                "not finish, but a truncated ledger would look the same"
             )

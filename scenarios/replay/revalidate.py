@@ -137,7 +137,7 @@ class _Replica:
             case None:
                 return 0
             case Broken(height=height, violation=violation):
-                return self._stop(height, f"the block is not sound ({violation.code})")
+                return self._stop(height, f"the block is invalid ({violation.code})")
             case ChainStep() as step:
                 self._signers.follow(step)
                 if not self._follow_data(step):

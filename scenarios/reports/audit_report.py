@@ -116,16 +116,16 @@ def coverage(report: AuditReport) -> Rows:
     ]
     rows += [(node, "missing", *"---", *"-" * len(asked)) for node in report.missing]
     rows.sort(key=lambda row: natural(row[0]))
-    return (("replica", "verdict", "height", "chain head", "records", *asked), *rows)
+    return (("replica", "verdict", "height", "chain head", "blocks", *asked), *rows)
 
 
 def checked(report: AuditReport) -> Iterator[str]:
     """How much was checked."""
     counts = report.counters
     yield (
-        f"level {report.level.name}: {counts.records} records, {counts.signatures} signatures"
-        f" ({counts.verified} different), {counts.cosignatures} cosignatures,"
-        f" {counts.blobs} model files" + (f", {counts.proofs} proofs" if counts.proofs else "")
+        f"level {report.level.name}: {counts.records} blocks, {counts.signatures} signatures "
+        f"({counts.verified} distinct), {counts.cosignatures} cosignatures, {counts.blobs} model "
+        "files" + (f", {counts.proofs} proofs" if counts.proofs else "")
     )
     if counts.proofs and report.norm is not None and not report.findings:
         updates = plural(counts.proofs, "update")
@@ -176,7 +176,7 @@ def _group(group: FindingGroup, place: Place) -> str:
         replicas = f" in {plural(len(group.replicas), 'replica')}" if group.replicas else ""
         times = f" {group.count} times{replicas}, first"
     names = ", ".join(first.culprits)
-    blame = f"; convicted by their own signatures: {names}" if names else ""
+    blame = f"; proven faulty by their own signatures: {names}" if names else ""
     return f"{first.code}{times} in {where}: expected {first.expected}, found {first.found}{blame}"
 
 
@@ -184,7 +184,7 @@ def _sections(report: AuditReport, place: Place) -> Iterator[tuple[str, Sequence
     faulty: list[Part] = []
     for sentence, command in convicted(report, place):
         faulty += [sentence, Span(command, code=True)]
-    yield "Convicted", faulty or ["The audited files convict no hospital."]
+    yield "Convicted", faulty or ["The audited files prove no hospital faulty."]
     levels = "; ".join(words for level, words in _LEVELS.items() if level <= report.level)
     head, *rows = coverage(report)
     parts: list[Part] = [*checked(report), *passed_over(report), Table(head, rows)]
@@ -245,7 +245,7 @@ def _html_section(section: tuple[str, Sequence[Part]]) -> Markup:
 def check_report_file(path: Path) -> None:
     """Raise a `StoreError` before the audit if its report could not be written to this file."""
     if path.suffix not in (".html", ".md"):
-        raise StoreError(f"{path}: a report is written as .html or .md; name it so with --report")
+        raise StoreError(f"{path}: expected a --report file that ends in .html or .md")
     (check_page if path.suffix == ".html" else check_new)(path, "--report")
 
 

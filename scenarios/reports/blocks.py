@@ -92,7 +92,7 @@ def blocks_table(replica: ReplicaBlocks) -> Table:
     left_out = len(replica.blocks) - len(shown)
     about = f"The replica of {replica.name}."
     if left_out:
-        about += f" {plural(left_out, 'older block')} left out; tclearn ledger log lists all."
+        about += f" {plural(left_out, 'older block')} omitted; tclearn ledger log lists all."
     columns = ("height", "record", "proposer", "for", "against", "simulated time", "size", "hash")
     return Table(
         columns,

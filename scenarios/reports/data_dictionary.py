@@ -126,7 +126,7 @@ def check_parts(check: DataCheck) -> Iterator[Part]:
         yield from ("", *check.first_step.splitlines(), "")
         yield Verbatim(f"{check.first_scenario.rstrip()}\n")
     elif check.first_scenario is not None:
-        yield from ("", "Nothing to learn was found; name a column with --set data.label=COLUMN")
+        yield from ("", "No label column was found; name one with --set data.label=COLUMN")
 
 
 def aligned(grid: Grid) -> Table:
@@ -173,11 +173,11 @@ def about(dataset: Dataset) -> str:
     known = dataset.patients is not None
     whose = "" if known else "; no patient ids, so each row counts as a patient"
     repeats = repeat_count(dataset)
-    again = f", {repeats} of them repeat another and stay with it" if repeats else ""
+    again = f", {repeats} of them duplicates (kept in the same set)" if repeats else ""
     columns = f"{len(dataset.feature_names)} features"
     if dataset.image_shape:
         channels, height, width = dataset.image_shape
-        columns = f"images of {height} x {width}" + (f" in {channels} colours" * (channels > 1))
+        columns = f"images of {height} x {width}" + (f" with {channels} channels" * (channels > 1))
     return f"{dataset.name}: {len(dataset)} rows{again}, {columns}{whose}"
 
 

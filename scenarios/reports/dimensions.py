@@ -39,12 +39,12 @@ def _quantum_resistance(measured: Measured) -> Dimension:
     recorded = measured.recorded
     total = 0 if recorded is None else sum(recorded.signatures.values())
     if recorded is None or not total:
-        return _unmeasured(name, formula, "no replica holds a signature")
+        return _unmeasured(name, formula, "no replica contains a signature")
     sound = sum(count for each, count in recorded.signatures.items() if is_post_quantum(each))
     algorithms = ", ".join(sorted(recorded.signatures))
     sentence = (
-        f"of {total} signatures in the replica of {recorded.replica} ({algorithms}), {sound} stand "
-        "against a quantum computer"
+        f"of {total} signatures in the replica of {recorded.replica} ({algorithms}), {sound} are "
+        "post-quantum"
     )
     inputs = (("post-quantum signatures", sound), ("signatures", total))
     return Dimension(name, sound / total, formula, inputs, sentence)
@@ -68,8 +68,8 @@ def _byzantine_tolerance(measured: Measured) -> Dimension:
     broken = sorted(each for each, status in measured.invariants.items() if status != "held")
     outcome = f"{', '.join(broken)} did not hold" if broken else "all invariants held"
     sentence = (
-        f"any {tolerated} hospitals may fail or lie, where a third allows {third};"
-        f" in this run {outcome}"
+        f"any {tolerated} hospitals may be Byzantine, where the one-third bound allows {third}; "
+        f"in this run {outcome}"
     )
     inputs = (
         ("tolerated", tolerated),
@@ -98,15 +98,15 @@ def _gradient_privacy(measured: Measured) -> Dimension:
     seen = by_model + by_update
     ways = []
     if by_model:
-        ways.append(f"{recorded.alone_count} as the difference of two models in a row")
+        ways.append(f"{recorded.alone_count} as the difference of two consecutive models")
     if by_update:
         ways.append(f"{together} on the way to the leader")
-    how = f"in clear: {' and '.join(ways)}" if ways else "hidden" if hidden else "sealed"
+    how = f"in plaintext: {' and '.join(ways)}" if ways else "hidden" if hidden else "sealed"
     if measured.encrypts_updates:
         how += " from outsiders, but a malicious member can decrypt them"
     sentence = (
-        f"{recorded.update_count} updates travelled {how}; `tclearn sees --patients` shows what"
-        " members read, and what gradient inversion makes of it"
+        f"{recorded.update_count} updates were sent {how}; `tclearn sees --patients` shows what "
+        "members read, and what gradient inversion recovers"
     )
     inputs = (
         ("updates", recorded.update_count),
@@ -130,9 +130,9 @@ def _verifiability(measured: Measured) -> Dimension:
     proven_count = min(recorded.proven_count, checked)
     proven = proven_count / recorded.update_count if recorded.update_count else 0.0
     sentence = (
-        f"an audit from the files alone re-derives {sound:.0%} of {records} records with their "
-        f"chain, signatures and certificates; of {recorded.update_count} updates, "
-        f"{proven_count} carry a proof of their norm that it verified"
+        f"an audit of the files verifies the chain, signatures and certificates of {sound:.0%} of "
+        f"{records} blocks, and the norm proofs of {proven_count} of {recorded.update_count} "
+        "updates"
     )
     inputs = (
         ("records", records),

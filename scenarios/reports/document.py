@@ -47,7 +47,7 @@ def render(page: Page) -> str:
         tag("style", Markup(_file("style.css") + _colours())),
     )
     body = (
-        tag("a", "To the content", class_="skip", href="#content"),
+        tag("a", "Skip to content", class_="skip", href="#content"),
         _header(page),
         _navigation(page),
         tag("main", *map(_section, page.sections), id="content"),
@@ -239,8 +239,8 @@ def _player(part: AnimationPart) -> Markup:
         count, first = len(part.left_out), ", ".join(map(str, part.left_out[:12]))
         more = " …" if count > 12 else ""
         words.append(
-            f"The page has no room for the messages of {count} of {count + len(part.slots)} slots: "
-            f"{first}{more}. Ask for one with tclearn report --slot N."
+            f"The page has no room for the messages of {count} of {count + len(part.slots)} "
+            f"slots: {first}{more}. Include one with tclearn report --slot N."
         )
     if part.refused:
         asked = ", ".join(map(str, part.refused))
@@ -250,7 +250,9 @@ def _player(part: AnimationPart) -> Markup:
 
 
 def _without_scripts() -> Markup:
-    return tag("noscript", tag("p", "This part needs scripts, which this browser does not run."))
+    return tag(
+        "noscript", tag("p", "This part needs JavaScript, which is disabled in this browser.")
+    )
 
 
 def _typeset(text: str) -> str:

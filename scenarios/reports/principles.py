@@ -62,7 +62,8 @@ def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, 
             "I",
             "human agency and oversight",
             False,
-            "a candidate counts only if hospitals vote for it; experts' opinions are records",
+            "a candidate counts only if hospitals vote for it; experts' opinions are recorded on "
+            "the ledger",
             _oversight(measured),
             "tclearn ledger log RUN",
         ),
@@ -94,7 +95,7 @@ def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, 
             "V",
             "diversity, non-discrimination and fairness",
             True,
-            "every hospital leads in turn, has a vote, and judges on its own patients (L)",
+            "every hospital leads in turn, has a vote, and validates on its own patients (L)",
             _fairness(measured, tolerated_loss_ppm),
             "tclearn report RUN",
         ),
@@ -110,7 +111,7 @@ def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, 
             "VII",
             "accountability",
             False,
-            "append-only replicas that anybody can audit; evidence convicts equivocators",
+            "append-only replicas that anybody can audit; evidence identifies equivocators",
             _accountability(measured),
             "tclearn audit RUN --level L5",
         ),
@@ -150,8 +151,8 @@ def _robustness(measured: Measured) -> tuple[Check, ...]:
         Check(
             "models and records are authentic",
             measured.audit.judgement is not Judgement.INVALID,
-            f"audit: {measured.audit.judgement.value}, {measured.audit.counters.verified} different"
-            " signatures verified",
+            f"audit: {measured.audit.judgement.value}, {measured.audit.counters.verified} "
+            "distinct signatures verified",
         ),
         Check(
             "traffic is encrypted",
@@ -273,7 +274,7 @@ def _wellbeing(measured: Measured) -> tuple[Check, ...]:
         cost = Check(
             "the cost of a model is known",
             True,
-            f"{duration(measured.busy_us)} of computing, simulated{share}; "
+            f"{duration(measured.busy_us)} of simulated computing{share}; "
             f"{size(sum(traffic.size_bytes.values()))} sent",
         )
     return (cost, Check("energy and effects on society are known", False, "not measured"))
@@ -285,7 +286,7 @@ def _accountability(measured: Measured) -> tuple[Check, ...]:
         Check(
             "an audit re-derives every record",
             audit.judgement is Judgement.VALID,
-            f"{audit.judgement.value}: {audit.counters.records} records, {len(audit.findings)} "
+            f"{audit.judgement.value}: {audit.counters.records} blocks, {len(audit.findings)} "
             "findings",
         ),
         Check(

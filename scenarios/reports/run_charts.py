@@ -285,8 +285,11 @@ def _between(run: RunResult) -> HeatMap:
             row_notes.append(
                 ""
                 if row is None
-                else f"{sender} → {receiver}\n{plural(int(row.message_count), 'message')}, "
-                f"{size(int(row.size_bytes))}\n{row.held_count} held back, {row.dropped_count} lost"
+                else (
+                    f"{sender} → {receiver}\n{plural(int(row.message_count), 'message')}, "
+                    f"{size(int(row.size_bytes))}\n{row.held_count} delayed, {row.dropped_count} "
+                    "lost"
+                )
             )
         values.append(tuple(row_values))
         notes.append(tuple(row_notes))
@@ -294,7 +297,7 @@ def _between(run: RunResult) -> HeatMap:
     return HeatMap(
         "bytes-between",
         "Bytes between hospitals",
-        f"In all {plural(int(table['message_count'].sum()), 'message')}, {size(total)}.",
+        f"In total {plural(int(table['message_count'].sum()), 'message')}, {size(total)}.",
         ChartAxis("to"),
         ChartAxis("from"),
         tuple(names),

@@ -79,15 +79,15 @@ def run_page(
             PageSection(
                 "cost",
                 "Time and traffic",
-                "Time is simulated from a cost profile. Messages have their real sizes; what the "
-                "transport's encryption adds is computed from its format.",
+                "Time is simulated from a cost profile. Messages have their real sizes; the "
+                "overhead of transport encryption is computed from its format.",
                 tuple(_or_absent("Latency, messages and costs", lambda: traffic_charts(run))),
             ),
             PageSection(
                 "trust",
                 "Trust",
-                "Each hospital declares a quorum set: the hospitals it waits for before it takes a "
-                "value as decided.",
+                "Each hospital declares a quorum set: the hospitals whose votes it needs before "
+                "it decides a value.",
                 (
                     trust_chart(scenario, _faults(scenario), replica, charged),
                     quorum_set_table(scenario),
@@ -96,7 +96,7 @@ def run_page(
             PageSection(
                 "messages",
                 "Messages and votes",
-                "One slot as it happened. Play it, or go through it step by step.",
+                "The recorded messages of one slot. Play them, or step through them.",
                 (played,),
             ),
             _ledger(run, replica),
@@ -119,7 +119,7 @@ def _setup(run: RunResult) -> PageSection:
     )
     protocol = f"{scenario.protocol.name}, {_rule(scenario)}"
     words = (
-        f"{plural(len(scenario.hospitals), 'hospital')} learn for "
+        f"{plural(len(scenario.hospitals), 'hospital')} train for "
         f"{plural(scenario.rounds, 'round')} (scheme {scenario.training.scheme}) and agree by "
         f"{protocol}. To repeat the run:"
     )
@@ -195,7 +195,7 @@ def _verdict(stated: Verdict, audit: AuditReport | None) -> Verdict:
     found = plural(len(audit.findings), "finding") if audit.findings else MEANINGS[judgement]
     found += f", against {', '.join(names)}." if names else "." if audit.findings else ""
     words = f"Audit: {judgement.value} · {stated.words}"
-    return Verdict(state, words, f"{found} The run itself says: {stated.reason}")
+    return Verdict(state, words, f"{found} The run reports: {stated.reason}")
 
 
 def _stated(run: RunResult) -> Verdict:
@@ -206,13 +206,13 @@ def _stated(run: RunResult) -> Verdict:
         return Verdict(
             "unsure",
             "The run did not finish",
-            "It is still running or was killed. This page shows what it has recorded.",
+            "The run is in progress or was killed. This page shows the data recorded so far.",
         )
     if run.status == Ending.INTERRUPTED:
         return Verdict(
             "unsure",
             "The run was interrupted",
-            "A signal stopped it before its end; what it recorded until then is below.",
+            "A signal stopped the run early. This page shows the data recorded until then.",
         )
     verdicts, unexpected = run.facts.verdicts, run.facts.unexpected
     if unexpected:
@@ -295,7 +295,7 @@ def _animation(run: RunResult, replica: ReplicaBlocks | None, asked: Sequence[in
         if asked:
             raise
         return Absent("The messages", str(error))
-    return found or Absent("The messages", "the trace of this run names no slot")
+    return found or Absent("The messages", "the trace of this run contains no slot")
 
 
 def _special(run: RunResult, replica: ReplicaBlocks | None) -> Iterator[tuple[int, str]]:

@@ -11,14 +11,14 @@ from ..text.shell import shell_word
 from .page_parts import Absent, PageSection, Part
 
 _WORDS: Final = (
-    "Once the run had ended, its model screened patients of the test set T. Record and model were "
+    "After the run, the model screened patients of the test set T. Record and model were "
     "encrypted under each patient's own key, and a cloud computed the scores."
 )
 _ROWS: Final[Mapping[str, str]] = {
     "patients": "patients screened",
     "same_class": "classified as in plaintext",
     "same_as_learned": "classified as by the trained model",
-    "auc_learned": "AUC of the learned model",
+    "auc_learned": "AUC of the trained model",
     "auc_encrypted": "AUC encrypted",
     "worst_error": "largest error of a score",
     "patient_ms": "patient encrypts and decrypts, ms",
@@ -57,7 +57,7 @@ def _sees(found: Screening) -> Table:
         (role, *("yes" if name in what else "no" for name in _ITEMS))
         for role, what in found.sees.items()
     )
-    about = "Tried with everything that each role created or received, for one patient."
+    about = "Tested for one patient, with all data that each role created or received."
     return Table(
         ("role", *_ITEMS), rows, key="screening-sees", title="Who can read what", about=about
     )

@@ -63,7 +63,7 @@ def _principles(found: tuple[Principle, ...]) -> Table:
         for each in found
     )
     columns = ("principle", "this run", "mechanism", "metric")
-    about = "EU, Ethics Guidelines for Trustworthy AI (2019), as far as a run can show them."
+    about = "EU, Ethics Guidelines for Trustworthy AI (2019), as far as a run can test them."
     return Table(columns, rows, key="principles", title="Principles of trustworthy AI", about=about)
 
 

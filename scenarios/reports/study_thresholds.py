@@ -88,9 +88,9 @@ def _threshold_lines(results: Results, where: Where, lines: str | None) -> Chart
 
 def _threshold_note(found: Results, name: str) -> str:
     size = found["axes"].get(HOSPITALS, "")
-    theory = "theory says nothing" if found["theory"] is None else f"theory: {found['theory']}"
+    theory = "no prediction" if found["theory"] is None else f"theory: {found['theory']}"
     confidence = f"{found['confidence']:.0%} confidence, {found['replications']} replications"
-    held = f"holds with {found['located']}, not with more"
+    held = f"holds with up to {found['located']}"
     return f"{name}, {size} hospitals\n{held}\n{theory}\n{confidence}"
 
 

@@ -22,7 +22,7 @@ EDGES_MAX: Final = 12_000
 """The most lines of the drawing."""
 
 _KINDS: Final[Mapping[str, tuple[str, Role, Symbol]]] = {
-    "convicted": ("convicted by evidence", "rejected", "cross"),
+    "convicted": ("proven faulty", "rejected", "cross"),
     "quarantined": ("quarantined", "undecided", "square"),
     "lies": ("lies", "rejected", "diamond"),
     "poisons": ("poisons its updates", "local", "diamond"),
@@ -87,18 +87,18 @@ def trust_chart(
 def _rule(scenario: Scenario) -> str:
     protocol = scenario.protocol
     if protocol.authority is not None:
-        return f"Everybody trusts {protocol.authority} alone."
+        return f"All hospitals trust only {protocol.authority}."
     match protocol.rule:
         case "majority":
-            return "Each hospital requires more than half of all."
+            return "Each hospital requires more than half of all hospitals."
         case "two-thirds":
-            return "Each hospital requires more than two thirds of all."
+            return "Each hospital requires more than two thirds of all hospitals."
         case "quorum-sets":
-            return "Quorum sets are declared one by one."
+            return "Each hospital declares its own quorum set."
         case "quorum":
-            return f"Everybody trusts any {protocol.quorum} of all."
+            return f"Each hospital requires any {protocol.quorum} hospitals."
         case share:
-            return f"Each hospital requires more than {share} of all."
+            return f"Each hospital requires more than {share} of all hospitals."
 
 
 def _words(quorum_set: QuorumSet) -> str:

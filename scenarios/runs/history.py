@@ -53,7 +53,7 @@ def replica_directory(run: Path, replica: str | None) -> Path:
     if replica is None:
         found = reference_of(run)
         if found.others:
-            shown = f"shown is {found.directory.name}; see tclearn audit"
+            shown = f"showing {found.directory.name}; see tclearn audit"
             say(f"{', '.join(found.others)} begin with another genesis; {shown}")
         return found.directory
     directories = {each.name: each for each in replica_directories(run)}
@@ -144,7 +144,7 @@ def model_at(directory: Path, when: str) -> ModelAt:
                 return ModelAt(then.models[-1], then, core.height, affected)
             authors = {at: by for at, by in authors.items() if at <= back_to}
     if last is None or then is None:
-        raise StoreError(f"{directory} holds no block")
+        raise StoreError(f"{directory} contains no block")
     asked.check_reached(last, directory)
     return ModelAt(then.models[-1], then, None, ())
 

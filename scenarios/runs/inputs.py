@@ -138,7 +138,7 @@ def _with_files(run: Path, scenario: Scenario, data: Path | None) -> Scenario:
     if there is None:
         digests, files = scenario.data.digests, scenario.data.files
         wanted = ", ".join(f"{files[site].name}, SHA-256 {each}" for site, each in digests.items())
-        raise IncomparableError(f"the data are not here ({wanted}); say where they are with --data")
+        raise IncomparableError(f"the data were not found ({wanted}); give their path with --data")
     return there
 
 

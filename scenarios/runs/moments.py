@@ -76,6 +76,6 @@ def state_at(replica: Path, text: str) -> ChainState:
             return state
         state = step.after
     if state is None:
-        raise StoreError(f"{replica} holds no block")
+        raise StoreError(f"{replica} contains no block")
     when.check_reached(state, replica)
     return state

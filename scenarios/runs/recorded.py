@@ -128,7 +128,7 @@ def with_data(scenario: Scenario, run: Path, given: Path | None) -> Scenario | N
     data = scenario.data
     if not data.digests:
         if given is not None:
-            raise ScenarioError(f"--data: the run learned from {data.source}, no file")
+            raise ScenarioError(f"--data: the run trained on {data.source}, not on a file")
         return scenario
     found = {}
     for site, wanted in data.digests.items():

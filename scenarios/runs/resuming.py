@@ -28,7 +28,7 @@ def inputs_to_go_on(run: Path, data: Path | None) -> RunInputs:
         raise StoreError(f"{run} has finished; there is nothing to resume")
     genesis = read_genesis_file(segment_path(undisputed_replica(run), 0)).core.body
     if not isinstance(genesis, Genesis):
-        raise StoreError(f"{run} holds no genesis")
+        raise StoreError(f"{run} contains no genesis")
     try:
         found = rebuild(run, genesis, data)
     except IncomparableError as error:

@@ -277,7 +277,7 @@ def _failure_recorded(directory: RunDirectory, beginning: Summary) -> Iterator[N
     with suppress(StoreError):
         directory.write_summary(replace(beginning, status=FAILED, reason=reason).as_json())
     audit = command_line(["tclearn", "audit", str(directory.path)])
-    failure.add_note(f"what was recorded before is on the disk: {audit}")
+    failure.add_note(f"the blocks recorded so far are on disk: {audit}")
     raise failure
 
 

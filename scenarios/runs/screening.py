@@ -36,7 +36,9 @@ def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str,
     scenario, source = unpacked(run), recorded_model(run)
     there = with_data(scenario, run, None)
     if there is None:
-        raise ScenarioError(f"the data of {run} were not found; put them where they were")
+        raise ScenarioError(
+            f"the data of {run} were not found; restore them to their original path"
+        )
     cohort = divided(there, stream_seed(scenario.seed, "cohort"))
     return scenario.name, screen_test_set(cohort, source.file, count, scenario.seed, advance)
 

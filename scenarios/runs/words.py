@@ -117,7 +117,7 @@ def cheat_rows(cheats: Cheats) -> Iterator[tuple[str, str]]:
         f"tried after the run: a member's malformed ciphertext lets it decrypt {opened}",
     )
     effect = "costs the round" if cheats.round_lost else "has no effect"
-    yield "cheat 2", f"tried after the run: encrypting another update than the proven one {effect}"
+    yield "cheat 2", f"tried after the run: encrypting an update other than the proven one {effect}"
 
 
 def privacy_words(loss: PrivacySummary) -> str:
@@ -131,7 +131,7 @@ def privacy_words(loss: PrivacySummary) -> str:
         parts.append(f"{bound} for a patient with {loss.rows_max} rows")
     if loss.weak_delta:
         where = plural(len(loss.weak_delta), "hospital")
-        parts.append(f"this delta promises nothing at {where}, where it is 1 / patients or more")
+        parts.append(f"this delta gives no guarantee at {where}, where it is 1 / patients or more")
     return "; ".join([*parts, f"not covered: {', '.join(loss.not_covered)}"])
 
 

@@ -51,7 +51,7 @@ def known_as(name: str, known: Collection[str]) -> str:
     if near:
         return f"did you mean '{near[0]}'?"
     shown = sorted(known)[:8]
-    return f"known are {', '.join(shown)}{', …' if len(known) > len(shown) else ''}"
+    return f"known names: {', '.join(shown)}{', …' if len(known) > len(shown) else ''}"
 
 
 def breaks_in_names(
@@ -59,10 +59,13 @@ def breaks_in_names(
 ) -> Iterator[Break]:
     """Check what must be unique or reserved."""
     for index in repeated(hospitals):
-        yield ("hospitals", index), f"'{hospitals[index]}' is the name of two hospitals"
+        yield ("hospitals", index), f"two hospitals are named '{hospitals[index]}'"
     if DEFAULT in hospitals:
         index = hospitals.index(DEFAULT)
-        yield ("hospitals", index), f"'{DEFAULT}' is not a hospital's name; choose another"
+        yield (
+            ("hospitals", index),
+            f"'{DEFAULT}' is reserved and cannot name a hospital; choose another",
+        )
     for index in repeated(validation.checks):
         yield ("validation", "checks", index), f"'{validation.checks[index]}' is listed twice"
     if not costs.endswith(PROFILE_SUFFIX) and not re.match(NAME_PATTERN, costs):
@@ -86,7 +89,7 @@ def breaks_in_data(data: DataSection) -> Iterator[Break]:
     yield from breaks_in_source(data)
     suffixes = set(map(suffix_of, data.files.values()))
     if suffixes <= {*DATA_SUFFIXES} - {*TABLE_SUFFIXES}:
-        arrays = "; arrays have `sites` and `patients` beside `labels`"
+        arrays = "; an .npz file stores `sites` and `patients` next to `labels`"
         for key in of_tables(data):
             more = arrays if ARRAYS_SUFFIX in suffixes and key in ("site", "patient") else ""
             yield ("data", key), f"applies to a table (.csv, .xlsx, .parquet) only; remove it{more}"
@@ -102,7 +105,10 @@ def breaks_in_data(data: DataSection) -> Iterator[Break]:
         yield ("data", "wards"), f"requires partition 'by-site', found '{data.partition}'"
     if data.prepare.fit == "federated" and data.prepare.impute == "median":
         path = ("data", "prepare", "impute")
-        yield path, "sums over hospitals give no median; with fit 'federated' impute the mean"
+        yield (
+            path,
+            "fit 'federated' cannot compute a median from per-hospital sums; impute the mean",
+        )
 
 
 def breaks_in_planning(
@@ -133,8 +139,8 @@ def breaks_in_screening(data: DataSection, model: Model) -> Iterator[Break]:
         yield ("model", "kind"), f"screening needs 'logistic' or 'mlp', found '{model.kind}'"
     if isinstance(model, MlpModel) and len(model.hidden) > 1:
         depth = 2 * len(model.hidden)
-        what = f"{len(model.hidden)} hidden layers need {depth} encrypted products in a row"
-        yield ("model", "hidden"), f"{what}, and screening has 2; take one hidden layer"
+        what = f"{len(model.hidden)} hidden layers need {depth} levels of encrypted multiplication"
+        yield ("model", "hidden"), f"{what}, and screening supports 2; use one hidden layer"
 
 
 def breaks_in_combination(
@@ -147,7 +153,7 @@ def breaks_in_combination(
         elif proven:
             yield (
                 (key,),
-                "needs single updates, which norm proofs hide; remove one of the two",
+                "needs individual updates, which norm proofs hide; remove one of the two",
             )
 
 
@@ -167,7 +173,7 @@ def breaks_in_tags(
                 path: Path = ("tags", tag, value, index)
                 yield from unknown_hospital(path, name, known)
                 if name in seen:
-                    yield path, f"'{name}' has the {tag} '{seen[name]}' already"
+                    yield path, f"'{name}' already has the {tag} '{seen[name]}'"
                 seen[name] = value
 
 
@@ -206,10 +212,10 @@ def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterato
         if protocol.quorum is not None:
             yield path, f"cannot be combined with a rule, found '{protocol.rule}'; remove one"
     elif protocol.quorum is None:
-        yield path, "missing; say how many hospitals decide, such as 4"
+        yield path, "missing; give the quorum size, such as 4"
     elif protocol.quorum > hospital_count:
         found = f"found {protocol.quorum}: no quorum is possible"
-        yield path, f"expected at most {hospital_count}, all hospitals, {found}"
+        yield path, f"expected at most {hospital_count} (all hospitals), {found}"
 
 
 def _breaks_in_authority(protocol: ProtocolSection, hospitals: Sequence[str]) -> Iterator[Break]:
@@ -233,10 +239,8 @@ def _breaks_in_quorum_set(
     if entries == 0:
         yield path, "expected at least one entry in validators or inner_sets"
     elif quorum_set.threshold > entries:
-        yield (
-            (*path, "threshold"),
-            f"expected a threshold from 1 to {entries}, its entries, found {quorum_set.threshold}",
-        )
+        wanted = f"expected a threshold from 1 to {entries} (its number of entries)"
+        yield (*path, "threshold"), f"{wanted}, found {quorum_set.threshold}"
     for index, validator in enumerate(quorum_set.validators):
         here = (*path, "validators", index)
         yield from unknown_hospital(here, validator, known)

@@ -43,7 +43,7 @@ class DataCheck:
     first_scenario: str | None = None
     """For a table alone, a scenario that learns from it; empty if nothing in it can be learned. For
     a frame, the call that does."""
-    first_step: str = "A first scenario; save it in a file that ends in .yaml, and run it:"
+    first_step: str = "A starter scenario; save it as a .yaml file, and run it:"
     """What to do with it."""
 
 

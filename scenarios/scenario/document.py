@@ -277,7 +277,7 @@ class _Setter:
     def _index(self, entries: list[Tree], path: YamlPath, step: str) -> int:
         where = f"{self._place}: {dotted(path)}"
         if not entries:
-            raise ScenarioError(f"{where}: the list is empty; nothing to set in it")
+            raise ScenarioError(f"{where}: the list is empty; it has no entry to set")
         if not (step.isascii() and step.isdigit() and len(step) < 10 and int(step) < len(entries)):
             wanted = f"an index from 0 to {len(entries) - 1}"
             raise ScenarioError(f"{where}: expected {wanted}, found '{step}'")

@@ -167,8 +167,8 @@ def _as_list(value: object) -> object:
     # pydantic would read a mapping of the three names as well.
     if not isinstance(value, (list, tuple)):
         raise refusal(
-            "expected an edge [hospital, hospital], with a latency or a mapping of latency, loss "
-            "and bandwidth as third entry if they are its own"
+            "expected an edge [hospital, hospital]; an optional third entry is a latency, or a "
+            "mapping of latency, loss and bandwidth"
         )
     return value
 

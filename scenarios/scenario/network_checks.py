@@ -38,7 +38,7 @@ def breaks_in_network(network: NetworkSection, hospitals: Sequence[str]) -> Iter
     elif degree is None:
         yield path, "missing; graph 'random-regular' needs one, such as 4"
     elif degree >= count:
-        yield path, f"expected less than the {count} hospitals, found {degree}"
+        yield path, f"expected fewer than the {count} hospitals, found {degree}"
     elif degree * count % 2:
         yield path, f"expected an even number with {count} hospitals, found {degree}"
     if not isinstance(network.graph, str):
@@ -56,7 +56,7 @@ def _breaks_in_delivery(network: NetworkSection) -> Iterator[Break]:
         if before is not None:
             yield ("network", "before_gst"), "requires 'gst'; give one or remove it"
     elif before is None or (before.latency is None and before.loss_ppm is None):
-        yield ("network", "before_gst"), "missing; say the latency or the loss before 'gst'"
+        yield ("network", "before_gst"), "missing; give the latency or the loss before 'gst'"
     if before is not None and before.latency is not None:
         yield from _breaks_in_latency(("network", "before_gst", "latency"), before.latency)
 
@@ -100,7 +100,7 @@ def breaks_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator
     reached = _reached(neighbours, hospitals[0])
     apart = [hospital for hospital in hospitals if hospital not in reached]
     if apart:
-        yield path, f"no edges lead from '{hospitals[0]}' to '{apart[0]}'; add one"
+        yield path, f"no path leads from '{hospitals[0]}' to '{apart[0]}'; add an edge"
 
 
 def _reached(neighbours: Mapping[str, set[str]], start: str) -> set[str]:

@@ -192,10 +192,12 @@ def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict
     ordered = sorted(names.values())
     for first, second in pairwise(ordered):
         if first == second:
-            raise ScenarioError(f"{path}: '{first}' is the name of two nodes")
+            raise ScenarioError(f"{path}: two nodes are named '{first}'")
     for hospital in hospitals:
         if hospital not in ordered:
-            raise ScenarioError(f"{path}: expected a node for each hospital, none is '{hospital}'")
+            raise ScenarioError(
+                f"{path}: expected a node for each hospital, found none for '{hospital}'"
+            )
     return names
 
 

@@ -155,7 +155,7 @@ def breaks_in_notices(
     """Check that notices name hospitals and rounds that exist, and quorum sets with their rule."""
     known = frozenset(hospitals)
     if hospitals and not founders_of(hospitals, notices):
-        yield ("notices",), "every hospital joins later; one must be there from the start"
+        yield ("notices",), "every hospital joins later; at least one must be a founding member"
     for index, notice in enumerate(notices):
         path: Path = ("notices", index)
         yield from unknown_hospital((*path, "hospital"), notice.hospital, known)
@@ -204,7 +204,10 @@ def _breaks_in_trust(
     declares = protocol.rule == "quorum-sets"
     if protocol.authority is None and protocol.rule not in _CHANGING:
         rules = "'majority', 'two-thirds' and 'quorum-sets'"
-        yield (*path, "kind"), f"members change under the rules {rules}, found '{protocol.rule}'"
+        yield (
+            (*path, "kind"),
+            f"membership changes require one of the rules {rules}, found '{protocol.rule}'",
+        )
     elif isinstance(notice, Trust) and not declares:
         yield (*path, "kind"), f"'trust' requires rule 'quorum-sets', found '{protocol.rule}'"
     elif declares and not notice.quorum_sets:

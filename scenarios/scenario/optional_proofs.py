@@ -25,7 +25,7 @@ def drop_proofs(document: Document, *, is_quickstart: bool) -> None:
     elif is_quickstart and (conflict := next(_conflicts(document), None)):
         path, reason = conflict
         del document.tree["proof"]
-        sentence = f"{document.place(path)} leaves out the norm proofs: {reason}"
+        sentence = f"{document.place(path)} disables the norm proofs: {reason}"
         warn(sentence, LeftOutWarning, stacklevel=2)
 
 
@@ -34,13 +34,13 @@ def _conflicts(document: Document) -> Iterator[tuple[YamlPath, str]]:
     tree = document.tree
     for key in ("combination", "admission"):
         if key in tree:
-            yield (key,), "proven updates are only averaged"
+            yield (key,), "updates with norm proofs can only be averaged"
     for path in matches(tree, ("privacy", "level")):
         if at(tree, path) == "hospital":
-            yield path, "the bound is not chosen for noised updates"
+            yield path, "the bound is not calibrated for noised updates"
     for path in matches(tree, ("model", "kind")):
         if at(tree, path) not in ("mlp", "logistic"):
-            yield path, "the bound is not chosen for this model"
+            yield path, "the bound is not calibrated for this model"
     for path in matches(tree, ("faults", "*", "attack")):
         if at(tree, path) == "nan":
-            yield path, "a proven update is made of integers"
+            yield path, "norm proofs require integer updates"

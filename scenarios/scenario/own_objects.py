@@ -107,7 +107,7 @@ def _place_of(made: Any) -> str:
 def _checked(file: str | None, what: str) -> str:
     if file is None or not file.endswith(SUFFIX) or not Path(file).is_file():
         raise ScenarioError(
-            f"{what}: its file cannot be found; write it into one, in a notebook by a cell that "
-            "begins with %%writefile mine.py, and give 'mine.py'"
+            f"{what}: its source file cannot be found; write it to a file (in a notebook, a cell "
+            "that begins with %%writefile mine.py), and give 'mine.py'"
         )
     return file

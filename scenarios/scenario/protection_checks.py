@@ -30,12 +30,18 @@ def breaks_in_protection(
         return
     path: Path = ("protection", "aggregation")
     if scheme != "fedavg":
-        yield path, f"'{mode}' hides updates in a sum, and needs scheme 'fedavg', found '{scheme}'"
+        yield (
+            path,
+            (
+                f"'{mode}' reveals only the sum of updates, and needs scheme 'fedavg', found "
+                f"'{scheme}'"
+            ),
+        )
     if not proven:
         advice = "add a section such as proof: {norm_bound: 1.0}"
         yield path, f"'{mode}' needs proofs to verify the aggregate; {advice}"
     if mode == "masking" and (protocol.name == "authority" or protocol.rule != "two-thirds"):
-        why = "a fork of the ledger would expose single updates"
+        why = "a fork of the ledger would expose individual updates"
         yield path, f"'masking' needs the rule 'two-thirds' and no authority: {why}"
     if asks and mode != "masking":
         yield ("notices",), f"'{mode}' requires a fixed membership; remove one of the two"
@@ -90,7 +96,7 @@ def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:
     """Check that the rest of the section gives what a level of trust promises."""
     trust, mode = protection.trust, protection.aggregation
     if trust != "A" and protection.transport == "none":
-        found = "an eavesdropper sees them with transport 'none'; take 'hybrid'"
+        found = "an eavesdropper can read them with transport 'none'; use 'hybrid'"
         yield ("protection", "trust"), f"'{trust}' keeps models among the members, and {found}"
     if trust == "C" and mode != "masking":
         why = {
@@ -98,7 +104,7 @@ def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:
             "he-threshold": "'he-threshold' hides them only from members that follow the protocol",
             "he-single-key": "one hospital can decrypt them with 'he-single-key'",
         }[mode]
-        yield ("protection", "trust"), f"'C' hides updates from every member; {why}; take 'masking'"
+        yield ("protection", "trust"), f"'C' hides updates from every member; {why}; use 'masking'"
 
 
 def _breaks_in_keys(protection: ProtectionSection, hospitals: Sequence[str]) -> Iterator[Break]:
@@ -111,7 +117,7 @@ def _breaks_in_keys(protection: ProtectionSection, hospitals: Sequence[str]) -> 
         yield ("protection", "openers"), f"{openers} cannot decrypt a sum: {there}"
     elif openers is not None and 2 * openers <= len(hospitals):
         why = f"{openers} of {len(hospitals)} could decrypt a different sum than the others"
-        yield ("protection", "openers"), f"{why}; take {len(hospitals) // 2 + 1} or more"
+        yield ("protection", "openers"), f"{why}; use {len(hospitals) // 2 + 1} or more"
     if holder is not None and mode != "he-single-key":
         yield ("protection", "holder"), f"requires 'he-single-key', found '{mode}'"
     elif holder is not None and holder not in hospitals:

@@ -39,7 +39,7 @@ def _breaks_in_arrivals(scenario: "Scenario") -> Iterator[Break]:
     if section.rate_ppm is not None:
         yield (*path, "rate"), "give either a rate or a column of dates"
     if section.drift.population_ppm:
-        yield (*path, "drift", "population"), "the dates decide who arrives when; remove it"
+        yield (*path, "drift", "population"), "the dates determine when patients arrive; remove it"
 
 
 def _breaks_in_withdrawals(scenario: "Scenario") -> Iterator[Break]:
@@ -57,7 +57,10 @@ def _breaks_in_withdrawals(scenario: "Scenario") -> Iterator[Break]:
     for index, notice in enumerate(scenario.notices):
         earlier = (each.from_round <= notice.from_round for each in scenario.withdraw)
         if isinstance(notice, Unlearn) and not any(earlier):
-            yield ("notices", index), "nobody has withdrawn by this round; add a section 'withdraw'"
+            yield (
+                ("notices", index),
+                "no patient has withdrawn by this round; add a section 'withdraw'",
+            )
     for index, fault in enumerate(scenario.faults):
         if isinstance(fault, IgnoreConsent) and not scenario.withdraw:
             yield ("faults", index), "'ignore-consent' requires a section 'withdraw'"

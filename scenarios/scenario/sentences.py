@@ -48,7 +48,7 @@ def default_at(path: Path, grammar: Grammar) -> object:
 
 def _unknown_key(key: str, known: list[str]) -> str:
     near = get_close_matches(key, known, n=1)
-    advice = f"did you mean '{near[0]}'?" if near else f"known are {', '.join(known)}"
+    advice = f"did you mean '{near[0]}'?" if near else f"known names: {', '.join(known)}"
     return f"unknown key; {advice}"
 
 
@@ -140,7 +140,9 @@ _PHRASES: Final[Mapping[str, Callable[[ErrorDetails], str]]] = {
     "greater_than_equal": _expected("at least {ge}"),
     "less_than": _expected("less than {lt}"),
     "less_than_equal": _expected("at most {le}"),
-    "string_pattern_mismatch": _expected("lower-case letters, digits and '-', a letter first"),
+    "string_pattern_mismatch": _expected(
+        "lower-case letters, digits and '-', starting with a letter"
+    ),
     "string_too_short": _length("least", "min_length"),
     "string_too_long": _length("most", "max_length"),
     "too_short": _length("least", "min_length"),

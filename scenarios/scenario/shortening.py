@@ -174,4 +174,4 @@ def _tell(document: Document, left_out: Sequence[str]) -> None:
     settings = " and ".join(document.overrides[key,] for key in _changed(document))
     more = [f"{len(left_out) - _NAMED_MAX} more"] if len(left_out) > _NAMED_MAX else []
     names = ", ".join([*left_out[:_NAMED_MAX], *more])
-    warn(f"{settings} leaves out {names}", LeftOutWarning, stacklevel=2)
+    warn(f"{settings} drops {names}", LeftOutWarning, stacklevel=2)

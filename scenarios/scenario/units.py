@@ -246,7 +246,7 @@ def _malformed(text: str, kind: _Kind) -> str:
 
 def _unknown_unit(number: Decimal, unit: str, kind: _Kind) -> str:
     """Suggest by meaning only: a unit that is spelled alike may be off by a factor of millions."""
-    advice = f"known are {', '.join(kind.units)}"
+    advice = f"known units: {', '.join(kind.units)}"
     if kind is _DURATION and unit == "m":
         advice = "did you mean 'min' or 'ms'?"
     elif kind is _BANDWIDTH and (rate := _BYTE_RATE.fullmatch(unit)):

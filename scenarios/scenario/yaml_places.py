@@ -224,7 +224,7 @@ class _Reader:
             here = (*path, key)
             if key in entries:
                 first = self._lines[here]
-                sentence = f"{dotted(here)}: this key is in line {first} already; remove one"
+                sentence = f"{dotted(here)}: duplicate of the key in line {first}; remove one"
                 raise self._fault(_line(event), sentence)
             self._lines[here] = _line(event)
             entries[key] = self._value(next(self._events), here)
@@ -232,10 +232,12 @@ class _Reader:
 
     def _refuse_references(self, event: Event) -> None:
         if isinstance(event, NodeEvent) and event.anchor is not None:
-            raise self._fault(_line(event), "anchors and aliases are not read; write the value out")
+            raise self._fault(
+                _line(event), "anchors and aliases are not supported; write the value out"
+            )
         if isinstance(event, (ScalarEvent, CollectionStartEvent)) and event.tag is not None:
             tag = str(event.tag).replace(_YAML_TAG, "!!")
-            raise self._fault(_line(event), f"tags are not read; remove '{tag}'")
+            raise self._fault(_line(event), f"tags are not supported; remove '{tag}'")
 
     def _fault(self, line: int, sentence: str) -> ScenarioError:
         return ScenarioError(f"{self._place(line)}: {sentence}")

@@ -56,7 +56,7 @@ def read_cohort(name: str) -> Dataset:
         return COHORTS[name]()
     if Path(name).suffix.lower() != ".csv":
         raise ScenarioError(
-            f"{name}: no such cohort; there are {', '.join(COHORTS)}, and a file such as "
+            f"{name}: no such cohort; known cohorts: {', '.join(COHORTS)}, and a file such as "
             "oasis_longitudinal.csv"
         )
     return from_csv(Path(name), OASIS)

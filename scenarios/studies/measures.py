@@ -61,8 +61,8 @@ _WORDS: Final[Mapping[Work | Purpose, str]] = {
     Purpose.UPDATE: "updates sent to the leader",
     Purpose.PROPOSAL: "proposals without their models and proofs",
     Purpose.MODEL: "models",
-    Purpose.PROOF: "proofs of norms",
-    Purpose.OPENING: "what opens sums",
+    Purpose.PROOF: "norm proofs",
+    Purpose.OPENING: "shares and seeds that unmask or decrypt sums",
     Purpose.KEYS: "key exchange between members",
     Purpose.VERDICT: "verdicts",
     Purpose.VOTE: "votes of the agreement",
@@ -91,26 +91,28 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "consistency": _status(
             _PROTOCOL, "no honest hospital contradicted itself or decided a slot twice"
         ),
-        "accountability": _status(_BOTH, "evidence convicts no honest hospital"),
+        "accountability": _status(_BOTH, "evidence incriminates no honest hospital"),
         "latency_us": _number(
-            "us", _PROTOCOL, "a slot, until the last correct decision (mean over slots)"
+            "us", _PROTOCOL, "time per slot until the last correct hospital decides (mean)"
         ),
         "first_us": _number(
-            "us", _PROTOCOL, "a slot, until the first correct decision (mean over slots)"
+            "us", _PROTOCOL, "time per slot until the first correct hospital decides (mean)"
         ),
         "two_thirds_us": _number(
-            "us", _PROTOCOL, "a slot, until more than two thirds of all decided (mean over slots)"
+            "us",
+            _PROTOCOL,
+            "time per slot until more than two thirds of the hospitals decide (mean)",
         ),
         "messages": _number("", _BOTH, "messages sent"),
         "bytes": _number("bytes", _BOTH, "bytes sent"),
         "lost": _number("", _BOTH, "messages lost at random"),
         "events": _number("", _PROTOCOL, "messages and timers handled"),
         "end_us": _number("us", _PROTOCOL, "simulated time at the end"),
-        "culprits": _number("", _PROTOCOL, "hospitals convicted of equivocation"),
+        "culprits": _number("", _PROTOCOL, "hospitals proven to have equivocated"),
         "wrongly_convicted": _number("", _PROTOCOL, "honest ones among them"),
-        "attack_cost": _number("", _PROTOCOL, "what the fork cost, by `faulty.incentives`"),
+        "attack_cost": _number("", _PROTOCOL, "cost of the fork, by `faulty.incentives`"),
         "least_deposit": _number(
-            "", _PROTOCOL, "the least deposit at which the attack does not pay"
+            "", _PROTOCOL, "smallest deposit that makes the attack unprofitable"
         ),
         "chain": _status(_FULL, "every honest replica is one unbroken chain"),
         "containment": _status(_LEARNING, "no poisoned update is part of an accepted model"),
@@ -118,7 +120,7 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "final_score": _number("ppm", _LEARNING, "score on G of the model accepted last"),
         "best_score": _number("ppm", _LEARNING, "best score on G of an accepted model"),
         "first_loss": _number("", _LEARNING, "mean cross-entropy of the first model on G"),
-        "final_loss": _number("", _LEARNING, "the same of the model accepted last"),
+        "final_loss": _number("", _LEARNING, "mean cross-entropy of the last accepted model on G"),
         "accepted": _number("", _LEARNING, "models accepted"),
         "rejected": _number("", _LEARNING, "rounds whose candidate was rejected or never came"),
         "test_score": _number("ppm", _LEARNING, "final score on the held-out test set T"),
@@ -127,11 +129,13 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "test_global": _number(
             "ppm", _LEARNING, "score on T without a coalition: trained on G alone"
         ),
-        "test_local": _number("ppm", _LEARNING, "the same: at each hospital alone, mean"),
-        "test_local_with_global": _number(
-            "ppm", _LEARNING, "the same: on one hospital's rows and G, mean"
+        "test_local": _number(
+            "ppm", _LEARNING, "score on T of local training at each hospital, mean"
         ),
-        "test_pooled": _number("ppm", _LEARNING, "the same: on all data together"),
+        "test_local_with_global": _number(
+            "ppm", _LEARNING, "score on T of training on one hospital's rows and G, mean"
+        ),
+        "test_pooled": _number("ppm", _LEARNING, "score on T of training on pooled data"),
         "test_gain": _number(
             "ppm", _LEARNING, "the coalition's score on T minus that of one hospital with G"
         ),
@@ -143,7 +147,7 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "honest_count": _number("", _LEARNING, "honest updates submitted"),
         "honest_rejected": _number("", _LEARNING, "those of them in a rejected candidate"),
         "false_alarm_rate": _number("", _LEARNING, "their fraction"),
-        "honest_left_out": _number("", _LEARNING, "honest updates that no candidate combined"),
+        "honest_left_out": _number("", _LEARNING, "honest updates left out of every candidate"),
         "honest_over_bound": _number("", _FULL, "those above the norm bound: clipped"),
         "honest_over_rate": _number("", _FULL, "their fraction: what a filter by norm would lose"),
         "poisoned_count": _number("", _LEARNING, "poisoned updates submitted"),
@@ -154,12 +158,10 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "forged_updates": _number("", _FULL, "updates submitted with a forged proof"),
         "forged_refused": _number("", _FULL, "those whose forgery was detected"),
         "longest_honest": _number("", _LEARNING, "the largest norm of an honest update"),
-        "accused": _number("", _FULL, "hospitals convicted by their own signatures"),
-        "quarantined_honest": _number(
-            "", _LEARNING, "hospitals quarantined that neither lied nor poisoned"
-        ),
+        "accused": _number("", _FULL, "hospitals proven faulty by their own signatures"),
+        "quarantined_honest": _number("", _LEARNING, "honest hospitals that were quarantined"),
         "simulated_us": _number("us", _FULL, "simulated time of the last event"),
-        "round_us": _number("us", _FULL, "simulated time from one record to the next, mean"),
+        "round_us": _number("us", _FULL, "simulated time between blocks, mean"),
         "busy_us": _number("us", _FULL, "simulated time that all hospitals spent computing"),
         "signatures": _number("", _FULL, "signatures made"),
         **{

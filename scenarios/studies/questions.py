@@ -37,7 +37,7 @@ def question_of(section: QuestionSection, file: StudyFile) -> Question:
         raise MisfitError(
             of,
             f"expected a {wanted} for a {section.kind}, found '{section.of}', which is a "
-            f"{measure.kind}; known are {', '.join(fitting)}",
+            f"{measure.kind}; known names: {', '.join(fitting)}",
         )
     _check_adversaries(section, fidelity)
     if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
@@ -89,10 +89,10 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
     if section.kind not in ("difference", "mean"):
         raise MisfitError(path, f"applies to a difference or a mean, found a {section.kind}")
     if section.against is None:
-        wanted = "missing; say what each cell is compared with, an axis and its value"
+        wanted = "missing; give the axis and value that each cell is compared with"
         raise MisfitError(path, wanted)
     if isinstance(file.study.replications, PrecisionSection):
-        wanted = "expected a number: replications are compared in pairs"
+        wanted = "expected a number: replications are paired"
         raise MisfitError(("replications",), wanted)
     for axis, value in section.against.items():
         known = next((each.labels for each in file.axes if each.name == axis), ())

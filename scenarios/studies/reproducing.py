@@ -33,7 +33,7 @@ def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
 def _cell(directory: Path, cell_id: str) -> Cell:
     path = directory / STUDY_FILE
     if not path.is_file():
-        raise StudyError(f"{directory} holds no study; give the directory of one before --show")
+        raise StudyError(f"{directory} contains no study; give the directory of one before --show")
     planned = plan(parse(path.read_text("utf-8"), str(path), directory))
     known = [cell for family in planned.families for cell in family.cells()]
     found = next((cell for cell in known if cell.id == cell_id), None)

@@ -172,13 +172,16 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
             directory.take()
             return directory
         refusal = refusal or (
-            f"{directory.path} holds results of {_difference(directory.path, stored, planned)}; "
-            f"they stay; to start again: {_restart(out, record.repeat)}"
+            f"{directory.path} contains results of "
+            f"{_difference(directory.path, stored, planned)}; they are kept; to start again: "
+            f"{_restart(out, record.repeat)}"
         )
     raise StudyError(
         refusal
-        or f"{out or STUDIES_FOLDER / record.study} holds no study to resume; "
-        "leave out --resume to begin one"
+        or (
+            f"{out or STUDIES_FOLDER / record.study} contains no study to resume; omit --resume "
+            "to start one"
+        )
     )
 
 

@@ -96,8 +96,10 @@ class StudyDirectory(ResultDirectory):
     def occupied(self, entry: str) -> Exception:
         """Return the error for a directory that is not empty."""
         if (self.path / SUMMARY_FILE).exists():
-            return StudyError(f"{self.path} holds a study; continue it with --resume, or {REMEDY}")
-        return StudyError(f"{self.path} holds other files ({entry}); {REMEDY}")
+            return StudyError(
+                f"{self.path} contains a study; continue it with --resume, or {REMEDY}"
+            )
+        return StudyError(f"{self.path} contains other files ({entry}); {REMEDY}")
 
     def keep_code(self, files: Mapping[str, bytes]) -> None:
         """Keep the Python files of users by their names; of one name, with their digests before it.

@@ -19,7 +19,7 @@ def numbered(path: Path) -> Iterator[Path]:
     yield path
     for number in range(2, NUMBERED_MAX + 1):
         yield Path(f"{path}-{number}")
-    raise StoreError(f"{path.parent} holds {NUMBERED_MAX} results of {path.name}; {REMEDY}")
+    raise StoreError(f"{path.parent} contains {NUMBERED_MAX} results of {path.name}; {REMEDY}")
 
 
 class ResultDirectory:
@@ -62,7 +62,7 @@ class ResultDirectory:
 
     def occupied(self, entry: str) -> Exception:
         """Return the error for a directory that already contains this entry."""
-        return StoreError(f"{self.path} holds other files ({entry}); {REMEDY}, or remove it")
+        return StoreError(f"{self.path} contains other files ({entry}); {REMEDY}, or remove it")
 
     def write(self, name: str, content: bytes) -> None:
         """Replace a file atomically. The name may include one subfolder."""

@@ -128,7 +128,7 @@ def check_page(path: Path, option: str = "--out") -> None:
     if path.is_dir():
         raise StoreError(f"cannot write {path}: it is a directory; give a file with {option}")
     if not path.parent.is_dir():
-        raise StoreError(f"cannot write {path}: there is no directory {path.parent}; make it")
+        raise StoreError(f"cannot write {path}: there is no directory {path.parent}; create it")
     if path.exists() and not _is_page(path):
         raise StoreError(f"{path} exists and is not a tclearn report; give another {option}")
 

@@ -59,8 +59,14 @@ def chance_sentence(found: FailureProbabilities) -> str:
     least = "" if found.exact else "at least "
     halted, split = (f"{least}{in_percent(each)}" for each in (found.halted, found.split))
     often = f"{100 * found.each:g} %"
-    fails = f"If each {found.of} of the core fails with {often}, the rest is halted with {halted}"
-    return f"{fails}; if each lies with {often}, the rest can be split with {split}."
+    fails = (
+        f"If each {found.of} of the core fails with probability {often}, the rest halts with "
+        f"probability {halted}"
+    )
+    return (
+        f"{fails}; if each is Byzantine with probability {often}, the rest can be split with "
+        f"probability {split}."
+    )
 
 
 def in_percent(chance: float | None) -> str:

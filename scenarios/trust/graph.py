@@ -79,7 +79,7 @@ class TrustGraph:
         known |= {each.attributes.get(ORGANISATION, each.name) for each in self.members}
         near = get_close_matches(name, sorted(known), n=3)
         advice = f"; did you mean {' or '.join(map(repr, near))}?" if near else ""
-        raise TrustError(f"{self.source}: expected a node of it, found '{shown(name)}'{advice}")
+        raise TrustError(f"{self.source}: expected one of its nodes, found '{shown(name)}'{advice}")
 
     def groups(self, attribute: str) -> dict[NodeId, str]:
         """What each node is merged into; a node without the attribute stays alone.

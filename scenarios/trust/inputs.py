@@ -72,7 +72,8 @@ def members_of(source: str | None, organisations: str | None) -> Mapping[str, Se
 def _sizes(text: str) -> list[int]:
     if not re.fullmatch(r"[1-9][0-9]{0,3}(( *[,;] *| +)[1-9][0-9]{0,3})*,?", formed(text)):
         raise TrustError(
-            f"--organisations: expected how many hospitals each has, such as 3,3,2, found '{text}'"
+            "--organisations: expected the number of hospitals in each, such as 3,3,2, found "
+            f"'{text}'"
         )
     return [int(each) for each in re.findall("[0-9]+", formed(text))]
 

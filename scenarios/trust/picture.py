@@ -26,8 +26,8 @@ LINES_MAX: Final = 20_000
 """The most lines in a picture; those from the core come first."""
 
 _KINDS: Final[tuple[tuple[str, Role, Symbol], ...]] = (
-    ("in a smallest set that can split the others", "rejected", "cross"),
-    ("in a smallest set that can halt the others", "undecided", "diamond"),
+    ("in a smallest splitting set", "rejected", "cross"),
+    ("in a smallest blocking set", "undecided", "diamond"),
     ("in the core", "global", "circle"),
     ("in some quorum", "neutral", "circle"),
     ("in no quorum", "faint", "circle"),
@@ -43,8 +43,8 @@ def picture(report: QuorumAnalysis) -> str:
     """
     facts = (
         ("nodes", str(len(report.graph.members))),
-        ("smallest set that halts", _size(report.blocking)),
-        ("smallest set that splits", _size(report.splitting)),
+        ("smallest blocking set", _size(report.blocking)),
+        ("smallest splitting set", _size(report.splitting)),
     )
     words = "A line joins a node with the members of its quorum set."
     answers = tuple((each,) for each in sentences(report))
@@ -88,10 +88,10 @@ def _played(report: QuorumAnalysis) -> PageSection | None:
         },
     )
     words = (
-        "Click a node of the core once to let it fail, twice to let it lie. Colours show one "
-        "smallest set of each kind: others of its size may do the same."
+        "Click a node of the core once to crash it, twice to make it Byzantine. Colours show one "
+        "smallest set of each kind; others of the same size may exist."
     )
-    return PageSection("try", "Who fails, who lies?", words, (part,))
+    return PageSection("try", "Crashed and Byzantine nodes", words, (part,))
 
 
 def _verdict(report: QuorumAnalysis) -> Verdict:

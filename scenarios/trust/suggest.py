@@ -117,10 +117,10 @@ def _refuted(count: int, failing: int, lying: int, what: str) -> str | None:
         return f"{failing} of {count} {what} may fail: then none would remain."
     if failing and count <= 2 * failing + lying:
         return (
-            f"No quorum sets can: with {count} {what}, {failing} of whom may fail, there are two"
-            f" quorums that share at most {count} - 2 * {failing} = {count - 2 * failing}; so many"
-            f" liars split them, and {lying} may lie. At least {2 * failing + lying + 1} {what}"
-            " are needed."
+            f"No such quorum sets exist: with {count} {what}, {failing} of which may fail, two "
+            f"quorums share at most {count} - 2 * {failing} = {count - 2 * failing}. That many "
+            f"Byzantine {what} can split them, and {lying} must be tolerated. At least "
+            f"{2 * failing + lying + 1} {what} are needed."
         )
     return None
 
@@ -186,7 +186,10 @@ def _organisations(threshold: int, inner: tuple[QuorumSet, ...]) -> str:
     form = f"{threshold} of {len(inner)} organisations"
     kinds = [(each.threshold, each.entry_count) for each in inner]
     if len(set(kinds)) > 1:
-        return f"{form}, in each so many hospitals ({', '.join(f'{t} of {k}' for t, k in kinds)})"
+        return (
+            f"{form}, with these thresholds of hospitals "
+            f"({', '.join(f'{t} of {k}' for t, k in kinds)})"
+        )
     return f"{form} with {kinds[0][0]} of {kinds[0][1]} hospitals each"
 
 

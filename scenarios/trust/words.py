@@ -30,7 +30,7 @@ def sentences(report: QuorumAnalysis) -> list[str]:
     names = report.graph.names()
     lines = [_size(report), *report.graph.remarks(report.groups)]
     if report.failed:
-        lines.append(f"Taken as failed: {_list(report.failed, names)}.")
+        lines.append(f"Assumed failed: {_list(report.failed, names)}.")
     if not report.has_quorum:
         lines.append(_NO_QUORUM)
         return lines
@@ -131,7 +131,7 @@ def _intersection(report: QuorumAnalysis | QuorumAnswer, names: Names) -> str:
             f"  {_list(first, names)}\n  {_list(second, names)}"
         )
     if report.intersection is None:
-        return "Whether every two quorums share a node was not settled in time."
+        return "Quorum intersection was not decided within the time limit."
     return "Every two quorums share a node."
 
 
@@ -140,7 +140,7 @@ def _smallest(found: Minimum, count: int, names: Names, deed: str) -> str:
     if found.lower is None:
         return f"No set of nodes can {deed}."
     if found.members is None:
-        return f"Fewer than {found.lower} cannot {deed}; more was not settled."
+        return f"Fewer than {found.lower} cannot {deed}; the exact number is undecided."
     if not found.members:
         return f"No node has to act to {deed}: it has happened already."
     share = f"{100 * len(found.members) / count:.0f} %"
@@ -149,12 +149,12 @@ def _smallest(found: Minimum, count: int, names: Names, deed: str) -> str:
     if found.proved:
         return f"{who}, no fewer: {example}."
     fewer = f" Fewer than {found.lower} cannot." if found.lower else ""
-    return f"{who}: {example}.{fewer} Whether a smaller set can was not settled."
+    return f"{who}: {example}.{fewer} Whether a smaller set can is undecided."
 
 
 def _minimum(begin: str, found: Minimum, count: int, names: Names) -> str:
     if found.members is None:
-        return f"{begin} at least {found.lower} nodes; more was not settled."
+        return f"{begin} at least {found.lower} nodes; the exact number is undecided."
     exact = "" if found.proved else f" at most (at least {found.lower})"
     share = f"{100 * len(found.members) / count:.0f} %"
     return (

@@ -34,7 +34,7 @@ def appendix_output(section: AppendixSection, plan: StudyPlan, saved: Measuremen
 
 
 def _observers(cells: Sequence[ObservedCell]) -> Iterator[Part]:
-    yield bold("Who reads what, in the first replication of each cell")
+    yield bold("Data readable by each observer, in the first replication of each cell")
     rows = [
         (
             each.label,
@@ -47,7 +47,7 @@ def _observers(cells: Sequence[ObservedCell]) -> Iterator[Part]:
         for each in cells
     ]
     yield Table(("", "listener", "auditor", "one member", "on T", "per round", "sent"), rows)
-    yield dim("listener, auditor: models, single updates. Time is simulated.")
+    yield dim("listener, auditor: models, individual updates. Time is simulated.")
     yield dim("one member: the most updates of others that a member reads within the protocol.")
     yield dim("A malicious member can decrypt all updates under a joint key.")
 
@@ -82,12 +82,12 @@ def _cheats(cheats: Mapping[Cheat, ServerRun], joint_key: OurRun) -> Iterator[Pa
     zeros = percent(1e6 * run.zeros / (ENCRYPTED * run.honest))
     yield f"Of the {ENCRYPTED} encrypted parameters of honest updates, {zeros} are rounded to zero."
     if joint_key.cheats is not None:
-        yield from ("", bold("What our zkfl-pq-he cannot stop"))
+        yield from ("", bold("Attacks that our zkfl-pq-he does not stop"))
         yield Facts(list(cheat_rows(joint_key.cheats)))
 
 
 def _ablation(ablation: Sequence[AblationRow]) -> Iterator[Part]:
-    yield bold("Detection and false alarms")
+    yield bold("Detection and false positives")
     rows = [
         (
             f"{each.experiment.norm_bound:g}",
@@ -137,5 +137,5 @@ def _security(protocols: Mapping[str, OurRun]) -> Iterator[Part]:
         for index, measure in enumerate(protocols["plain"].security)
     ]
     yield Table(("measure", *protocols), rows)
-    yield dim("Measured here, secrecy against outsiders; in brackets what the paper assigns.")
+    yield dim("Measured here, secrecy against outsiders; the paper's values are in brackets.")
     yield dim("Our first two count signatures and consensus, which the paper's protocols lack.")

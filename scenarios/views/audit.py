@@ -96,7 +96,7 @@ def anchor_output(anchor: Anchor, path: Path, run: Path) -> Output:
         ("chain", anchor.chain_id.hex()),
         ("later", command_line(["tclearn", "audit", str(run), "--anchor", str(path)])),
     ]
-    table = Table(("replica", "records", "root", "cosigned by"), rows)
+    table = Table(("replica", "blocks", "root", "cosigned by"), rows)
     return Output([table, "", Facts(facts)], _anchor_json(anchor, path))
 
 
@@ -124,7 +124,7 @@ def evidence_output(outcome: Conviction | Violation) -> Output:
         return Output([str(outcome), "", unsure("not proven")], _evidence_json(outcome), 1)
     lines = [
         f"{outcome.code} in slot {outcome.slot}",
-        f"convicted by their own signatures: {', '.join(outcome.culprits) or 'nobody'}",
+        f"proven faulty by their own signatures: {', '.join(outcome.culprits) or 'nobody'}",
         outcome.explanation,
     ]
     return Output([*lines, "", bad("proven")], _evidence_json(outcome))

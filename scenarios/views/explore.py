@@ -151,8 +151,8 @@ class ExplorationView:
         if splitting is None or faulty < splitting:
             return Output(parts, None, 0 if done.complete else 3)
         warning = (
-            f": by the quorum sets, {plural(splitting, 'liar')} can split the others; "
-            "try '--search guided' with a higher --limit, or '--free'"
+            f": by the quorum sets, {plural(splitting, 'Byzantine hospital')} can split the "
+            "others; try '--search guided' with a higher --limit, or '--free'"
         )
         return Output([*parts, (unsure("not safe"), warning)], None, 3)
 
@@ -179,8 +179,11 @@ class ExplorationView:
     def _covered(self, done: Exploration, faulty: int, bounds: Bounds | None) -> Iterator[str]:
         hospitals = plural(len(self.testbed.hospitals), "hospital")
         if (runs := done.guided) is not None:
-            liars = plural(min(faulty, len(self.testbed.hospitals) - 1), "liar")
-            yield f"{runs.runs:,} guided run{'s' * (runs.runs != 1)}: {hospitals}, {liars}"
+            byzantine = min(faulty, len(self.testbed.hospitals) - 1)
+            yield (
+                f"{runs.runs:,} guided run{'s' * (runs.runs != 1)}: {hospitals}, {byzantine} "
+                "Byzantine"
+            )
             yield (
                 f"  {runs.distinct:,} distinct, {runs.later_rounds:,} beyond the first view or "
                 f"ballot, {runs.undecided:,} without a decision"
@@ -194,14 +197,14 @@ class ExplorationView:
             depth = plural(
                 steps.views, "ballot" if self.scenario.protocol.name == "scp" else "view"
             )
-            yield f"{cases} lockstep cases: {hospitals}, {plural(faulty, 'liar')}, {depth}"
+            yield f"{cases} lockstep cases: {hospitals}, {faulty} Byzantine, {depth}"
             yield f"  {steps.steps_done} of {steps.steps} steps, {steps.states:,} states"
         if (twins := done.twins) is not None and bounds is not None:
-            twinned = f"up to {faulty} twinned" if faulty else "nobody twinned"
+            twinned = f"up to {faulty} twinned" if faulty else "no twins"
+            last = "" if bounds.last is None else f" (the last of {bounds.last})"
             yield (
                 f"{twins.explored:,} of {twins.size:,} cases: {hospitals}, {twinned}, "
-                f"{plural(bounds.cuts, 'cut')} of {plural(bounds.span, 'round')}"
-                f"{'' if bounds.last is None else f' (the last of {bounds.last})'}, "
+                f"{plural(bounds.cuts, 'partition')} of {plural(bounds.span, 'round')}{last}, "
                 f"{plural(bounds.values, 'value')}"
             )
             share = f"{100 * twins.explored / twins.size:.3g} %"

@@ -35,7 +35,7 @@ from ..text.shell import shell_word
 from ..text.words import percent, plural, seconds, short_digest
 from .recalls import evidence_words
 
-_NOT_CHECKED = "the records before it, and so whether it was its proposer's turn"
+_NOT_CHECKED = "the blocks before it, and therefore whether it was its proposer's turn"
 
 
 def log_output(replica: Path) -> Output:
@@ -311,13 +311,13 @@ def inclusion_output(found: ProvenRecord) -> Output:
     """Show what a valid inclusion proof establishes."""
     core = found.block.core
     claim = (
-        f": the {core.type} record at height {core.height}, core hash {found.core_hash.hex()},"
-        f" is in the log of {found.owner}"
+        f": the {core.type} block at height {core.height}, core hash {found.core_hash.hex()}, is "
+        f"in the log of {found.owner}"
     )
     checked = (
-        f"checked: the cosignatures of that log at {found.checkpoint.size} records, and the"
-        f" {found.signature_count} signatures of the record against the keys and quorum sets of"
-        " that chain"
+        f"checked: the cosignatures of that log at {found.checkpoint.size} blocks, and the "
+        f"{found.signature_count} signatures of the block against the keys and quorum sets of "
+        "that chain"
     )
     data = {
         "verdict": "proven",

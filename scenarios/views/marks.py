@@ -13,7 +13,9 @@ from ..text.parts import Output, Table
 def data_trace_output(matches: tuple[Match, ...]) -> Output:
     """Show whose copy leaked data came from."""
     names = named(matches)
-    verdict = f"taken from the copy for: {', '.join(names)}" if names else "no recipient identified"
+    verdict = (
+        f"leaked from the copy for: {', '.join(names)}" if names else "no recipient identified"
+    )
     return _matches(matches, "named", verdict)
 
 
@@ -32,7 +34,9 @@ def model_trace_output(by_height: Mapping[int, tuple[Match, ...]]) -> Output:
     matches = [(height, each) for height, some in by_height.items() for each in some]
     rows = [(each.name, str(height), *_scores(each)) for height, each in matches]
     table = Table(("copy for", "model of height", "z-score", "p-value"), rows)
-    verdict = f"made from the copy of: {', '.join(names)}" if names else "no recipient identified"
+    verdict = (
+        f"derived from the copy of: {', '.join(names)}" if names else "no recipient identified"
+    )
     copies = [asdict(each) | {"height": height} for height, each in matches]
     return Output([table, "", verdict], {"named": names, "copies": copies}, 0 if names else 1)
 

@@ -22,7 +22,7 @@ def principles_output(principles: Sequence[Principle], run: Path) -> Output:
             parts.append(("    ", mark, f"  {check.asks}: {check.found}"))
         parts.append(f"    see      {_command(each, run)}")
     covered = sum(each.cover == "covered" for each in principles)
-    parts += ["", f"{covered} of {len(principles)} covered as far as a run can show it"]
+    parts += ["", f"{covered} of {len(principles)} covered, as far as a run can test them"]
     return Output(parts, [_as_json(each, run) for each in principles])
 
 

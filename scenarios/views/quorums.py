@@ -25,8 +25,8 @@ YAML_WIDTH: Final = 79
 """Characters of a line of quorum sets."""
 
 _NONE_FOUND: Final = (
-    "No form tried meets the requirements (one threshold over all hospitals, or one"
-    " over organisations and one inside each). Other forms are not ruled out."
+    "None of the forms tried meets the requirements (one threshold over all hospitals, or one "
+    "over organisations and one inside each). Other forms are not ruled out."
 )
 
 _SOURCE: Final = {
@@ -88,7 +88,7 @@ def _borne(proposal: QuorumDesign, *, organised: bool) -> str:
     splitting = proposal.splitting_groups if organised else None
     halt = f"{_who(proposal.blocking, blocking)} can halt the rest by failing"
     if proposal.splitting is None:
-        return f"{halt}, and nobody can split it; fewer cannot."
+        return f"{halt}, and no set can split it; fewer cannot."
     split = f"{_who(proposal.splitting, splitting)} can split it by lying"
     return f"{halt}, {split}; fewer cannot."
 

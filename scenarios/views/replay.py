@@ -77,7 +77,7 @@ def _parts(found: Replay) -> Iterator[Part]:
         rows = [(name, *_ends(pair, whole=found.whole)) for name, pair in found.replicas.items()]
         yield from (Table(("replica", "recorded", "replayed"), rows), "")
     if found.trace is not None:
-        lines = f"{found.trace.line_count} lines of {TRACE_FILE} are the same"
+        lines = f"{found.trace.line_count} lines of {TRACE_FILE} are identical"
         yield lines if found.trace.parting is None else f"the first {lines}"
     if found.replayed and not found.whole:
         yield _AS_FAR[found.status in WHOLE]
@@ -111,12 +111,12 @@ def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterato
     single = len(timeline.instances) == 1
     who = next(iter(timeline.instances)) if single else "every hospital"
     up_to = "" if timeline.until is None else f", up to slot {timeline.until}"
-    yield bold(f"what {who} knew and decided"), f"{up_to}; times are simulated"
+    yield bold(f"what {who} received and decided"), f"{up_to}; times are simulated"
     yield ""
     full = slots[-1:] if timeline.until is not None else []
     earlier = slots[: len(slots) - len(full)]
     if len(earlier) > SLOTS_MAX:
-        yield f"… {len(earlier) - SLOTS_MAX} earlier slots left out: see --json"
+        yield f"… {len(earlier) - SLOTS_MAX} earlier slots omitted: see --json"
     for slot, moments in earlier[-SLOTS_MAX:]:
         yield _summary(slot, moments, timeline, single=single)
     for slot, moments in full:
@@ -168,7 +168,7 @@ def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bo
         parts += [
             f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts
         ]
-        parts += [f"heard {counts.get('hears', 0)}, said {counts.get('says', 0)} statements"]
+        parts += [f"received {counts.get('hears', 0)}, sent {counts.get('says', 0)} statements"]
     else:
         accepted = sum(m.kind == "judges" and m.words.get("accept") is True for m in moments)
         parts = [f"{accepted} of {counts.get('judges', 0)} accept it"]

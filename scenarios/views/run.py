@@ -88,7 +88,7 @@ def _summary(result: RunResult, repeat: str) -> Iterator[Part]:
         yield from ("", years_table(facts.records))
     yield from ("", Table(("invariant", "verdict", "expected", "why"), rows), "")
     if facts.status == Ending.INTERRUPTED:
-        yield unsure("interrupted"), ": what was recorded is on the disk and can be audited"
+        yield unsure("interrupted"), ": the recorded blocks are on disk and can be audited"
     elif facts.as_expected:
         yield expectation(met=True)
     else:
@@ -135,6 +135,6 @@ def counterexample(scenario: Scenario, facts: Summary) -> Iterator[Part]:
         yield from minimal.trace[:TRACE_LINES_MAX]
         if (hidden := len(minimal.trace) - TRACE_LINES_MAX) > 0:
             yield f"… and {hidden} more lines: use --trace"
-        yield f"found in {minimal.run_count} trials; repeat it with"
+        yield f"found in {minimal.run_count} trials; reproduce it with"
         yield Span(f"  {minimal.command}", code=True)
         return

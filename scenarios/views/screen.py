@@ -27,7 +27,7 @@ def screening_output(title: str, found: Screening, more: Mapping[str, Any]) -> O
         (role, *("yes" if name in readable else "-" for name in secrets))
         for role, readable in found.sees.items()
     ]
-    parts: list[Part] = [f"{title}: {found.patients} patients, each with a key of their own", ""]
+    parts: list[Part] = [f"{title}: {found.patients} patients, each with their own key", ""]
     parts += [Facts(facts), "", Table(("who can read", *secrets), rows)]
     if "vaults" in more:
         parts += ["", *_vaults(more["vaults"])]

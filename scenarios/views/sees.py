@@ -64,7 +64,7 @@ def _reconstructions(matrix: Matrix) -> Iterator[Part]:
     yield "attack: mean correlation of a record with the nearest one that inversion yields"
     yield "class mean: the same with the mean of the patient's class on G, which needs no attack"
     yield "difference: with its 95 % confidence interval over patients"
-    yield "on T: the attack scored on patients who are in no update; this much is coincidence"
+    yield "on T: the attack scored on patients who are in no update; this is the chance level"
     yield "A stronger attack may find more."
 
 

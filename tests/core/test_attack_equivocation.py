@@ -148,7 +148,7 @@ def test_a_report_says_who_and_how_anybody_can_check_it(
     _, _, file, _, genesis = shlex.split(command)
     capsys.readouterr()
     assert show(evidence_command(Path(file), Path(genesis))) == 0
-    assert "convicted by their own signatures: h4" in capsys.readouterr().out
+    assert "proven faulty by their own signatures: h4" in capsys.readouterr().out
 
 
 def test_every_path_of_a_finding_can_be_given_to_a_program(
@@ -176,7 +176,7 @@ def test_a_replica_that_was_taken_elsewhere_is_audited_as_far_as_its_files_go(
     report = audit_run(alone, AuditOptions(level=Level.L2))
     assert report.judgement is Judgement.VALID
     assert any("Only one replica" in sentence for sentence in report.not_ruled_out)
-    with pytest.raises(StoreError, match="asks for the run"):
+    with pytest.raises(StoreError, match="needs the directory of the run"):
         show(audit_command(alone, level="L4"))
 
 

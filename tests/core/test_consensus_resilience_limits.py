@@ -248,7 +248,7 @@ def test_a_solver_that_is_not_installed_is_asked_for_with_advice(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(engine, "find_spec", lambda _: None)
-    advice = r"pysat is not installed; .* -m pip install ortools python-sat settles large networks"
+    advice = r"pysat is not installed; .* -m pip install ortools python-sat analyses large networks"
     for question in (disjoint_quorums, minimum_blocking_set, minimum_splitting_set):
         with pytest.raises(SolverMissingError, match=advice):
             question(lopsided(3), engine=Engine.SOLVER)

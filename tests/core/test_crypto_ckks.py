@@ -63,9 +63,9 @@ def test_a_model_that_is_too_deep_is_refused_with_the_depth_that_is_there(owner:
     evaluator, vector = owner.evaluator, owner.evaluator.read(owner.key.encrypt([1.5]))
     for _ in range(DEPTH):
         vector = evaluator.multiply(vector, vector)
-    with pytest.raises(HomomorphicError, match="at most 2 products in a row"):
+    with pytest.raises(HomomorphicError, match="at most 2 levels of multiplication"):
         evaluator.multiply(vector, vector)
-    with pytest.raises(HomomorphicError, match=r"at most 19 products in a row.* found 20"):
+    with pytest.raises(HomomorphicError, match=r"at most 19 levels of multiplication.* found 20"):
         ckks_parameters(20)
 
 

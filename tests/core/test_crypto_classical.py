@@ -113,12 +113,12 @@ def test_whatever_is_done_to_a_delivery_is_seen(cast: Cast) -> None:
         "session key": replace(good, wrapped_key=good.wrapped_key[:-1]),
         "session key of other": replace(good, source="other"),
         "batch 1": replace(good, batches=(replace(first, sealed=flipped), second, third)),
-        "at its place": replace(good, batches=(second, first, third)),
-        "batch 1 of source: expected it whole and at its place of 2": replace(
+        "in its position": replace(good, batches=(second, first, third)),
+        "batch 1 of source: expected it intact and in its position among 2": replace(
             good, batches=(first, second)
         ),
-        "at its place of 4": replace(good, batches=(*good.batches, third)),
-        "with the digest": replace(
+        "in its position among 4": replace(good, batches=(*good.batches, third)),
+        "match their digest": replace(
             good, batches=(replace(first, digest=third.digest), second, third)
         ),
         "signed by source": replace(

@@ -110,10 +110,10 @@ def test_the_geometric_median_is_a_point_of_least_summed_distance() -> None:
 @pytest.mark.parametrize(
     ("chain", "members", "problem"),
     [
-        (["bulyan"], 7, "bulyan with declared_faulty 3 needs 15 hospitals, there are 7; take trim"),
-        (["krumm"], 20, "unknown rule 'krumm'; known are mean, median"),
+        (["bulyan"], 7, "bulyan with declared_faulty 3 needs 15 hospitals, there are 7; use trim"),
+        (["krumm"], 20, "unknown rule 'krumm'; known rules: mean, median"),
         (["median", "mean"], 20, "expected any of clip, nearest-neighbour-mixing, and then one"),
-        (["clip"], 20, "and then one rule that combines"),
+        (["clip"], 20, "and then one rule that aggregates"),
     ],
 )
 def test_a_chain_that_cannot_be_is_a_sentence(chain: list[str], members: int, problem: str) -> None:

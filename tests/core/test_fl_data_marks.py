@@ -71,8 +71,8 @@ def test_false_alarms_on_real_images_are_as_rare_as_is_said() -> None:
 @pytest.mark.parametrize(
     ("images", "size", "sentence"),
     [
-        (smooth(3), (28, 28), "32 x 32 pixels cannot be cut out of 28 x 28"),
-        (smooth(3), (512, 512), "have 231361 places in 512 x 512, and at most 4096"),
+        (smooth(3), (28, 28), "32 x 32 pixels cannot be crops of 28 x 28"),
+        (smooth(3), (512, 512), "have 231361 possible positions in 512 x 512, and at most 4096"),
         (smooth(3)[:, :4], None, r"at least 8 x 8 pixels, found uint8 \[3, 4, 32\]"),
         (smooth(3)[:0], None, "there are no images"),
     ],
@@ -124,7 +124,7 @@ def test_a_seal_inside_images_gives_them_back_bit_for_bit(batch: Images) -> None
 def test_every_changed_pixel_breaks_the_seal(batch: Images, pixel: int, change: int) -> None:
     spoilt = batch.copy()
     spoilt.reshape(-1)[pixel] ^= np.uint8(change)
-    with pytest.raises(SealError, match="not as the Ed25519 key"):
+    with pytest.raises(SealError, match="changed since the Ed25519 key"):
         unsealed(spoilt, SIGNER.public_key)
 
 

@@ -12,7 +12,7 @@ from tclearn.fl.cohort.columns import ROW_COUNT_MIN
 from tclearn.fl.cohort.sources import from_csv
 from tclearn.fl.errors import DataError
 
-WORDS = "correct the cell, or add it to data.missing.values if it stands for a missing value"
+WORDS = "correct the cell, or add it to data.missing.values if it marks a missing value"
 """What to do about a word among numbers."""
 
 
@@ -77,7 +77,7 @@ def test_classes_that_are_one_number_are_one_class_or_named(tmp_path: Path) -> N
     assert dataset.class_names == ("0", "0.5", "1")
     assert dataset.labels[:4].tolist() == [2, 0, 2, 1]
     mixed = ["x,y", *(f"{row},{('1', 'mild', '1.0')[row % 3]}" for row in range(24))]
-    with pytest.raises(DataError, match=r"the classes '1' and '1\.0' are one number; write them"):
+    with pytest.raises(DataError, match=r"the classes '1' and '1\.0' are the same number; use one"):
         from_csv(written(tmp_path, mixed), "y")
 
 
@@ -193,7 +193,7 @@ def test_a_bad_feature_cell_is_named_by_file_line_and_column(
         (table(), "zz", "no label column 'zz'; the columns are 'age', 'dose', 'class'"),
         (table("age,,class"), "class", ", line 1: column 2 has no name"),
         (table("age,age,class"), "class", ", line 1: column 'age' appears twice"),
-        (["class", *["0", "1"] * 12], "class", ", line 1: there is no feature beside 'class'"),
+        (["class", *["0", "1"] * 12], "class", ", line 1: there is no feature other than 'class'"),
         ([*table(), "1,2"], "class", ", line 26: 2 cells where the header has 3 columns"),
         ([*table(), "1,2,0,4"], "class", ", line 26: 4 cells where the header has 3 columns"),
         (["x,y", *["1,0"] * 24], "y", ", column 'y': every row has the class '0'"),

@@ -90,7 +90,7 @@ def test_a_leak_is_found_and_named() -> None:
     row = int(division.test_rows[0])
     leaky = (train, np.append(local, row)), other
     sets = (division.global_rows, division.test_rows, division.root_rows)
-    with pytest.raises(LeakError, match=f"row {row + 1} stands in T and L 1"):
+    with pytest.raises(LeakError, match=f"row {row + 1} appears in both T and L 1"):
         check_apart(dataset, Division(*sets, leaky))  # type: ignore[arg-type]  # plain pairs do
     assert dataset.patients is not None
     same = np.flatnonzero(dataset.patients == dataset.patients[train[0]])
@@ -99,7 +99,7 @@ def test_a_leak_is_found_and_named() -> None:
         same = np.flatnonzero(dataset.patients == dataset.patients[train[0]])
     moved = (np.setdiff1d(train, same[:1]), local), other
     sets = (np.append(division.global_rows, same[0]), *sets[1:])
-    with pytest.raises(LeakError, match=r"patient of row \d+ stands in G and train 1"):
+    with pytest.raises(LeakError, match=r"patient of row \d+ appears in both G and train 1"):
         check_apart(dataset, Division(*sets, moved))  # type: ignore[arg-type]  # as above
 
 
@@ -163,7 +163,7 @@ def test_sums_over_hospitals_give_what_their_rows_together_would() -> None:
     together = np.concatenate([share.train.features for share in cohort.shares])
     assert np.allclose(together.mean(axis=0), 0, atol=1e-5)
     assert np.allclose(together.std(axis=0), 1, atol=1e-5)
-    with pytest.raises(SpecError, match="sums over hospitals give no median"):
+    with pytest.raises(SpecError, match="per-hospital sums give no median"):
         Preparation("federated", "median")
 
 

@@ -134,7 +134,7 @@ def test_a_mark_has_no_more_bits_than_its_layer_has_weights() -> None:
     small = initial_weights(ModelSpec("logistic", 30, 2), 0)
     with pytest.raises(SpecError, match="the largest layer has 60 weights and carries 32 to 60"):
         extract(small, KEY, BIT_COUNT)
-    with pytest.raises(SpecError, match="not 8; take fewer bits"):
+    with pytest.raises(SpecError, match="not 8; use fewer bits"):
         extract(MODEL, KEY, 8)
 
 

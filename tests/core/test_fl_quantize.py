@@ -145,7 +145,7 @@ def test_a_map_without_a_scale_is_refused(
 
 
 def test_unbiased_rounding_needs_a_generator() -> None:
-    with pytest.raises(SpecError, match="needs a generator"):
+    with pytest.raises(SpecError, match="needs a random number generator"):
         quantize(Quantizer(LENGTH, 1.0, 4096, Rounding.UNBIASED), torch.zeros(LENGTH))
 
 

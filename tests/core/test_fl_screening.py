@@ -58,7 +58,9 @@ def test_what_the_patient_opens_is_what_the_model_says(hidden: tuple[int, ...]) 
 
 def test_a_model_that_is_too_deep_or_wide_is_refused_with_what_it_needs() -> None:
     spec = ModelSpec("mlp", 9, 2, (4, 4))
-    with pytest.raises(SpecError, match="2 hidden layers needs 4 encrypted products in a row"):
+    with pytest.raises(
+        SpecError, match="2 hidden layers needs 4 levels of encrypted multiplication"
+    ):
         scorer_of(spec, initial_weights(spec, 0), FEATURES)
     spec = ModelSpec("logistic", 9, 3)
     with pytest.raises(SpecError, match="2 classes, and the model has 3"):

@@ -204,12 +204,12 @@ FEATURES, LABELS = np.arange(60.0).reshape(30, 2), np.arange(30) % 2
         (
             {"features": FEATURES, "labels": LABELS.astype(object)},
             "",
-            "member 'labels' holds Python objects, which are never loaded; save it as numbers",
+            "member 'labels' contains Python objects, which are never loaded; save it as numbers",
         ),
         (
             {"train_images": FEATURES, "train_labels": LABELS[:9]},
             "",
-            "train_labels has the shape [9] beside 30 rows; give one value for each row",
+            "train_labels has the shape [9] for 30 rows; give one value for each row",
         ),
         ({"x": FEATURES}, "", "expected features and labels, or train_images and train_labels"),
         (
@@ -236,7 +236,7 @@ def test_an_archive_that_would_fill_the_memory_is_refused_by_its_headers(
     np.lib.format.write_array_header_1_0(header, shape)
     with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as file:
         file.writestr("features.npy", header.getvalue())
-    with pytest.raises(DataError, match="'features' is not as long as its header says"):
+    with pytest.raises(DataError, match="'features' does not have the length stated in its header"):
         read_files({"": path}, None)
     monkeypatch.setattr("tclearn.fl.cohort.arrays.SIZE_BYTES_MAX", 100)
     with pytest.raises(DataError, match="128 bytes unpacked, over the limit of 100"):

@@ -92,7 +92,7 @@ def test_a_replica_that_is_shorter_than_its_anchor_was_rolled_back() -> None:
     for size in range(7):
         (violation,) = compare(anchored("h1", 7), LEAVES[:size])
         assert violation.code == "ROLLED_BACK"
-        assert violation.expected == "at least 7 records, as kept in kept.json"
+        assert violation.expected == "at least 7 blocks, as kept in kept.json"
         assert violation.found == f"{size} records"
 
 
@@ -102,7 +102,7 @@ def test_a_replica_with_one_other_record_was_rewritten() -> None:
         (violation,) = compare(anchored("h1", 7), leaves)
         assert violation.code == "REWRITTEN"
         root = merkle_root(LEAVES[:7]).hex()
-        assert violation.expected == f"root {root} at 7 records, kept in kept.json"
+        assert violation.expected == f"root {root} at 7 blocks, kept in kept.json"
         assert violation.found == merkle_root(leaves[:7]).hex()
 
 

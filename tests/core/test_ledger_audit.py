@@ -252,7 +252,7 @@ def test_what_is_no_run_is_said_to_be_none(tmp_path: Path) -> None:
     with pytest.raises(StoreError, match="is not a run"):
         audit_run(tmp_path)
     (tmp_path / "ledger").mkdir()
-    with pytest.raises(StoreError, match="holds no replica"):
+    with pytest.raises(StoreError, match="contains no replica"):
         audit_run(tmp_path)
 
 

@@ -455,7 +455,7 @@ def test_a_fork_by_two_disjoint_quorums_convicts_nobody_and_says_why() -> None:
     conviction = check_evidence(evidence, by.genesis())
     assert (conviction.slot, conviction.culprits) == (1, ())
     assert conviction.code == "FORK_CONFIG_NO_INTERSECTION"
-    assert "h1, h2 and h3, h4 are two quorums of the genesis" in conviction.explanation
+    assert "h1, h2 and h3, h4 are disjoint quorums of the genesis" in conviction.explanation
 
 
 def test_a_voter_outside_the_quorums_is_convicted_too() -> None:
@@ -709,7 +709,7 @@ def test_what_is_no_genesis_file_is_one_clear_error(tmp_path: Path) -> None:
     )
     for content in contents:
         path.write_bytes(content)
-        with pytest.raises(StoreError, match="genesis holds no genesis block: "):
+        with pytest.raises(StoreError, match="genesis contains no genesis block: "):
             read_genesis_file(path)
     with pytest.raises(StoreError, match="cannot read"):
         read_genesis_file(tmp_path / "nothing")
@@ -843,7 +843,7 @@ def test_the_command_prints_whom_the_evidence_convicts(
     assert show(evidence_command(put(tmp_path, fork()), trusted)) == 0
     printed = capsys.readouterr().out
     assert "FORK in slot 1" in printed
-    assert "convicted by their own signatures: h2, h3" in printed
+    assert "proven faulty by their own signatures: h2, h3" in printed
     assert printed.endswith("proven\n")
 
 
@@ -902,5 +902,5 @@ def test_the_command_tells_what_it_cannot_read_from_what_proves_nothing(
     path = put(tmp_path, fork())
     with pytest.raises(StoreError, match="cannot read"):
         show(evidence_command(tmp_path / "nothing", trusted))
-    with pytest.raises(StoreError, match="holds no genesis block"):
+    with pytest.raises(StoreError, match="contains no genesis block"):
         show(evidence_command(path, path))

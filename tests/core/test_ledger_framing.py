@@ -207,5 +207,5 @@ def test_only_authors_have_a_say_in_a_dispute() -> None:
     dispute, said = coalition().opening("h1").dispute, coalition().answer(VICTIM)
     with pytest.raises(Violation, match="an answer by an author"):
         dispute.hear(replace(said, answer=replace(said.answer, node=OUTSIDE)))
-    with pytest.raises(Violation, match="the hidden update of an author"):
+    with pytest.raises(Violation, match="the masked update of an author"):
         dispute.see(OUTSIDE, DisputeVectors(b"", b""))

@@ -111,15 +111,15 @@ def test_every_size_is_consistent_with_every_later_one(directory: Path) -> None:
 
 def test_there_is_no_proof_of_what_is_not_there(directory: Path) -> None:
     for height, size in ((SIZE_MAX, None), (5, 5), (-1, None), (0, 0)):
-        with pytest.raises(LogProofError, match=r"expected the height of a record of .*, found "):
+        with pytest.raises(LogProofError, match=r"expected the height of a block of .*, found "):
             inclusion(directory, height, size)
     for size1, size2 in ((0, 5), (6, 5), (-1, 5)):
         with pytest.raises(LogProofError, match="expected 0 < size1 <= size2, found size1"):
             consistency(directory, size1, size2)
     for absent in (SIZE_MAX + 1, -1):
-        with pytest.raises(StoreError, match=rf"expected {absent} records in .*, found \d+"):
+        with pytest.raises(StoreError, match=rf"expected {absent} blocks in .*, found \d+"):
             inclusion(directory, 0, absent)
-    with pytest.raises(StoreError, match=f"expected {SIZE_MAX + 1} records"):
+    with pytest.raises(StoreError, match=f"expected {SIZE_MAX + 1} blocks"):
         consistency(directory, 1, SIZE_MAX + 1)
 
 
@@ -155,7 +155,7 @@ def test_a_record_of_a_coalition_is_checked_against_a_checkpoint_alone(tmp_path:
     payload = payload[: payload.index(b"TCL1")]
     data = format_proof(proof_file(inclusion(run / "ledger" / "h1", 0), note))
     verify_proof(parse_proof(data), payload, origin, default_policy(state))
-    with pytest.raises(LogProofError, match="expected the record with leaf hash"):
+    with pytest.raises(LogProofError, match="expected the block with leaf hash"):
         verify_proof(parse_proof(data), payload + b"\0", origin, default_policy(state))
 
 
@@ -194,15 +194,15 @@ def resigned(file: LogProofFile, **changes: object) -> LogProofFile:
 @pytest.mark.parametrize(
     ("change", "expected"),
     [
-        (lambda f: replace(f, index=5), "the record with leaf hash"),
-        (lambda f: replace(f, index=11), "the record with leaf hash"),
-        (lambda f: replace(f, proof=f.proof[:-1]), "the record with leaf hash"),
-        (lambda f: replace(f, proof=(*f.proof, f.proof[0])), "the record with leaf hash"),
-        (lambda f: replace(f, proof=f.proof[::-1]), "the record with leaf hash"),
-        (lambda f: replace(f, proof=()), "the record with leaf hash"),
-        (lambda f: resigned(f, size=20), "the record with leaf hash"),
-        (lambda f: resigned(f, size=0), "the record with leaf hash"),
-        (lambda f: resigned(f, root=sha256(b"rewritten")), "the record with leaf hash"),
+        (lambda f: replace(f, index=5), "the block with leaf hash"),
+        (lambda f: replace(f, index=11), "the block with leaf hash"),
+        (lambda f: replace(f, proof=f.proof[:-1]), "the block with leaf hash"),
+        (lambda f: replace(f, proof=(*f.proof, f.proof[0])), "the block with leaf hash"),
+        (lambda f: replace(f, proof=f.proof[::-1]), "the block with leaf hash"),
+        (lambda f: replace(f, proof=()), "the block with leaf hash"),
+        (lambda f: resigned(f, size=20), "the block with leaf hash"),
+        (lambda f: resigned(f, size=0), "the block with leaf hash"),
+        (lambda f: resigned(f, root=sha256(b"rewritten")), "the block with leaf hash"),
         (lambda f: resigned(f, origin=log_origin(sha256(b"chain"), "h2")), "a checkpoint of"),
         (
             lambda f: replace(f, note=replace(f.note, checkpoint=sound(4, 12).note.checkpoint)),
@@ -210,7 +210,7 @@ def resigned(file: LogProofFile, **changes: object) -> LogProofFile:
         ),
         (
             lambda f: replace(f, note=Note(f.note.checkpoint, (stranger(f.note.checkpoint),))),
-            "cosignatures that make the quorum w, found those of nobody; missing are w",
+            "cosignatures that make the quorum w, found those of nobody; missing: w",
         ),
     ],
 )
@@ -228,7 +228,7 @@ def stranger(checkpoint: Checkpoint) -> Cosignature:
 
 def test_another_record_another_log_and_nobodys_word_are_refused() -> None:
     file = sound()
-    with pytest.raises(LogProofError, match="expected the record with leaf hash"):
+    with pytest.raises(LogProofError, match="expected the block with leaf hash"):
         verify_proof(file, PAYLOADS[5], ORIGIN, POLICY)
     with pytest.raises(LogProofError, match="expected a checkpoint of elsewhere, found one of"):
         verify_proof(file, PAYLOADS[4], "elsewhere", POLICY)
@@ -251,7 +251,7 @@ def test_a_proof_and_a_checkpoint_that_do_not_belong_together_make_no_file() -> 
     assert proof_file(shown, note, b"extra") == replace(sound(), note=note)
     with pytest.raises(LogProofError, match="expected a checkpoint of size 11, found 12"):
         proof_file(shown, sound(4, 12).note)
-    with pytest.raises(LogProofError, match="expected the record with leaf hash"):
+    with pytest.raises(LogProofError, match="expected the block with leaf hash"):
         proof_file(replace(shown, leaf=LEAVES[5]), note)
 
 
@@ -265,9 +265,9 @@ HEAD = b"c2sp.org/tlog-proof@v1\nextra ZXh0cmE=\nindex 4\n"
         (b"c2sp", b"\xc3\xbc", "ASCII before the note, found byte 0 that is not"),
         (b"ZXh0cmE=", b"", "extra data in base64"),
         (b"ZXh0cmE=", b"ZXh0cmF=", "extra data in base64"),
-        (b"extra ZXh0cmE=\n", b"extra ZXh0cmE=\n" * 2, "the index of the record"),
+        (b"extra ZXh0cmE=\n", b"extra ZXh0cmE=\n" * 2, "the index of the block"),
         (b"extra ZXh0cmE=\nindex 4\n", b"index 4\nextra ZXh0cmE=\n", "a hash in base64"),
-        (b"index 4\n", b"", "the index of the record, found another line"),
+        (b"index 4\n", b"", "the index of the block, found another line"),
         (b"index 4", b"index 04", "an index in decimal"),
         (b"index 4", b"index -4", "an index in decimal"),
         (b"index 4", b"index 4 ", "an index in decimal"),
@@ -293,7 +293,7 @@ def test_bytes_that_are_no_proof_file_are_refused() -> None:
         parse_proof(HEAD)
     with pytest.raises(LogProofError, match=f"a proof of at most {PROOF_SIZE_MAX} bytes"):
         parse_proof(bytes(PROOF_SIZE_MAX + 1))
-    with pytest.raises(LogProofError, match="the index of the record"):
+    with pytest.raises(LogProofError, match="the index of the block"):
         parse_proof(b"c2sp.org/tlog-proof@v1\n\nnote")
 
 

@@ -133,7 +133,7 @@ def test_evidence_is_judged_by_the_keys_of_its_slot(tmp_path: Path) -> None:
 def test_the_authority_does_not_leave() -> None:
     forge = Forge(protocol="authority", quorum_set=lambda nodes: QuorumSet(1, (nodes[0],)))
     state = Coalition(forge).state
-    with pytest.raises(Violation, match="a quorum of the members stays"):
+    with pytest.raises(Violation, match="a remaining quorum of members"):
         changed(state.memberships, state.genesis, membership(Action.LEAVE, H1, ""), 2)
     after = changed(state.memberships, state.genesis, membership(Action.LEAVE, H2, ""), 2)
     assert after is not None

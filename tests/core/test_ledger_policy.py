@@ -116,7 +116,7 @@ def test_too_few_cosignatures_say_who_is_missing() -> None:
     with pytest.raises(
         CheckpointError,
         match=r"^expected cosignatures that make the quorum X-and-Y, "
-        r"found those of X2, Y1, Y2; missing are X1, X3, Y3$",
+        r"found those of X2, Y1, Y2; missing: X1, X3, Y3$",
     ):
         check_policy(policy, CHECKPOINT, signed_by("log", "X2", "Y1", "Y2"))
 
@@ -149,7 +149,7 @@ def test_without_a_quorum_a_log_is_enough_and_nobody_is_not() -> None:
 def test_one_witness_counts_once() -> None:
     policy = parse_policy(written("witness X1 <X1>\nwitness X2 <X2>\ngroup g 2 X1 X2\nquorum g\n"))
     twice = [*signed_by("X1"), cosign(KEYS["X1"], signer("X1"), CHECKPOINT, 8)]
-    with pytest.raises(CheckpointError, match="found those of X1; missing are X2"):
+    with pytest.raises(CheckpointError, match="found those of X1; missing: X2"):
         check_policy(policy, CHECKPOINT, twice)
 
 
@@ -157,7 +157,7 @@ def test_a_stranger_does_not_count_and_does_not_harm() -> None:
     policy = parse_policy(written("witness X1 <X1>\nquorum X1\n"))
     stranger = cosign(KEYS["X2"], signer("X1"), CHECKPOINT, 7)
     check_policy(policy, CHECKPOINT, [stranger, *signed_by("X1")])
-    with pytest.raises(CheckpointError, match="found those of nobody; missing are X1"):
+    with pytest.raises(CheckpointError, match="found those of nobody; missing: X1"):
         check_policy(policy, CHECKPOINT, [stranger])
 
 

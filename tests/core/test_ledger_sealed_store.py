@@ -41,7 +41,7 @@ def test_without_its_key_a_store_is_locked(store: BlobStore, tmp_path: Path) -> 
     (tmp_path / KEY_FILE).unlink()
     locked = BlobStore(tmp_path / "blobs")
     assert (store.locked, locked.locked) == (False, True)
-    with pytest.raises(BlobError, match="is sealed, and"):
+    with pytest.raises(BlobError, match="is encrypted, and"):
         locked.get(name)
 
 
@@ -59,7 +59,7 @@ def test_a_file_opens_with_its_key_and_name_and_whole(
     else:
         store.path(name).chmod(0o600)
         store.path(name).write_bytes(bytes([content[0] ^ 1]) + content[1:])
-    with pytest.raises(BlobError, match="expected a key that opens"):
+    with pytest.raises(BlobError, match="expected a key that decrypts"):
         BlobStore(tmp_path / "blobs").get(name)
 
 
@@ -79,7 +79,7 @@ def test_files_keep_the_key_that_was_the_newest_when_they_came(tmp_path: Path) -
     (tmp_path / KEY_FILE).write_bytes(KEY)  # who has left
     former = BlobStore(tmp_path / "blobs")
     assert former.get(old) == MODEL
-    with pytest.raises(BlobError, match="a key that opens"):
+    with pytest.raises(BlobError, match="a key that decrypts"):
         former.get(new)
 
 

@@ -172,7 +172,7 @@ def test_a_ledger_that_cannot_be_read_says_who_wrote_it_and_is_not_judged(
     write_segment(tmp_path / "ledger" / "h1", [_relabelled(Forge(), **changes)])
     with pytest.raises(StoreError) as refusal:
         audit_run(tmp_path)
-    assert str(refusal.value).startswith("h1 cannot be judged: BAD_VERSION: expected ")
+    assert str(refusal.value).startswith("h1 cannot be audited: BAD_VERSION: expected ")
     assert str(refusal.value).endswith(f", found {found}")
 
 

@@ -239,7 +239,7 @@ def test_patients_without_a_number_are_not_one_patient(tmp_path: Path) -> None:
     dataset = read(tmp_path, text, missing=("NA",))
     assert dataset.patients is not None
     assert len(np.unique(dataset.patients)) == 39
-    assert dataset.remarks == ("2 rows have no 'patient_id'; each counts as a patient of its own",)
+    assert dataset.remarks == ("2 rows have no 'patient_id'; each counts as a separate patient",)
 
 
 def test_a_workbook_says_what_the_same_text_says(tmp_path: Path, clean: Dataset) -> None:
@@ -251,13 +251,13 @@ def test_a_workbook_says_what_the_same_text_says(tmp_path: Path, clean: Dataset)
     book.save(tmp_path / "clinics.xlsx")
     found = read_files({"": tmp_path / "clinics.xlsx"}, SPEC)
     assert same(found, clean)
-    assert found.remarks[1] == "row 44 holds totals ('Total') and is skipped"
+    assert found.remarks[1] == "row 44 contains totals ('Total') and is skipped"
     sheet["E5"] = 1.234  # a number is no text: it can mean one thing only
     for row in notes, book.create_sheet("More"):
         row.append(list(NAMES))
     book.save(tmp_path / "clinics.xlsx")
     with pytest.raises(
-        DataError, match="the sheets 'Sheet', 'Patients', 'More' may hold the table"
+        DataError, match="the sheets 'Sheet', 'Patients', 'More' may contain the table"
     ):
         read_files({"": tmp_path / "clinics.xlsx"}, SPEC)
     (tmp_path / "clinics.xlsx").write_bytes(b"PK\x03\x04")

@@ -77,7 +77,7 @@ def test_a_realistic_table_is_divided_by_patient(tmp_path: Path) -> None:
         (("source: {a: b.sav}",), "expected a file that ends in .csv, .tsv, .tab, .txt, .xlsx"),
         (("site: x",), "data.site: applies to a table (.csv, .xlsx, .parquet) only; remove it"),
         (("wards: 2",), "data.wards: requires partition 'by-site', found 'iid'"),
-        (("prepare: {fit: federated}",), "sums over hospitals give no median"),
+        (("prepare: {fit: federated}",), "cannot compute a median from per-hospital sums"),
     ],
 )
 def test_what_a_scenario_says_wrongly_of_its_data_is_a_sentence(

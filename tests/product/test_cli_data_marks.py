@@ -81,10 +81,10 @@ def test_faulty_words_are_answered_by_a_sentence(place: Path) -> None:
     called("data", "mark", scans, *key, "--for", "a", "--out", place / "made.npz")
     np.savez(place / "none.npz", x=np.arange(3))
     faults = {
-        ("trace", table, *key, "--for", "a"): "give it: --original",
+        ("trace", table, *key, "--for", "a"): "give it with --original",
         ("trace", scans, *key, "--for", "a", "--size", "28"): "expected a height and a width",
-        ("trace", scans, *key, "--for", "a", "--size", "9x9"): "cannot be cut out of 9 x 9",
-        ("mark", place / "none.npz", *key, "--for", "a"): "none.npz holds no grey images",
+        ("trace", scans, *key, "--for", "a", "--size", "9x9"): "cannot be crops of 9 x 9",
+        ("mark", place / "none.npz", *key, "--for", "a"): "none.npz contains no greyscale images",
         ("mark", table, *key, "--for", "a", "--keep", "raduis"): "there is no column 'raduis'",
         ("check-seal", table, "--signer", "x"): "expected the 64 hexadecimal digits",
         ("check-seal", table, "--signer", "0" * 64): "clinic.csv.seal.json: cannot be read",
@@ -107,7 +107,7 @@ def test_a_model_is_asked_whether_it_learned_marked_images(place: Path) -> None:
     assert "this does not show that the images were not used" in out
     status, _, err = called("data", "mark", place / "clinic.csv", *key, "--learnable")
     assert status == 2
-    assert "only images carry a learnable mark" in err
+    assert "a learnable watermark needs images" in err
 
 
 def test_a_marked_table_keeps_missing_codes_and_is_safe_in_a_spreadsheet(tmp_path):

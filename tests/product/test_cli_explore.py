@@ -21,7 +21,10 @@ def test_an_expected_violation_is_found_and_ends_with_0(tmp_path: Path) -> None:
     assert (done.returncode, done.stderr) == (0, "")
     assert " of 2,970 cases: 5 hospitals, up to 1 twinned" in done.stdout
     assert "agreement violated: hospital-2 and hospital-4 decided differently" in done.stdout
-    assert "hospital-1 convicts itself: two statements in slot 1, each a vote" in done.stdout
+    assert (
+        "hospital-1 is proven faulty by its own statements: two statements in slot 1, each a vote"
+        in done.stdout
+    )
     assert f"repeat  tclearn explore majority-twin --case {BROKEN}\n" in done.stdout
     assert done.stdout.endswith("as expected: the scenario says agreement: violated\n")
 
@@ -73,15 +76,15 @@ def test_two_liars_of_six_split_quorums_of_four(tmp_path: Path) -> None:
     assert f"agreement violated: {found['reason']}" in again.stdout
     narrow = tclearn(*words, "--rounds", "0", "--values", "1", cwd=tmp_path)
     assert narrow.returncode == 3
-    assert "by the quorum sets, 2 liars can split the others" in narrow.stdout
+    assert "by the quorum sets, 2 Byzantine hospitals can split the others" in narrow.stdout
 
 
 @pytest.mark.parametrize(
     ("words", "status", "line"),
     [
-        (["--views", "1"], 0, "all 2.09e+8 lockstep cases: 4 hospitals, 1 liar, 1 view"),
+        (["--views", "1"], 0, "all 2.09e+8 lockstep cases: 4 hospitals, 1 Byzantine, 1 view"),
         (["--search", "systematic", "--limit", "50"], 3, "some of the lockstep cases"),
-        (["--search", "guided", "--limit", "5"], 3, "5 guided runs: 4 hospitals, 1 liar"),
+        (["--search", "guided", "--limit", "5"], 3, "5 guided runs: 4 hospitals, 1 Byzantine"),
     ],
 )
 def test_only_a_whole_class_ends_with_0(tmp_path, words, status, line):
@@ -147,7 +150,7 @@ def test_ctrl_c_says_what_was_covered_so_far(
     done = tclearn("explore", "small.yaml", *words, cwd=tmp_path)
     assert done.returncode == 130
     assert " of 1,3" in done.stderr.splitlines()[0]
-    assert done.stderr.endswith("tclearn: stopping; what was covered so far:\n")
+    assert done.stderr.endswith("tclearn: stopping; covered so far:\n")
     assert " cases: 4 hospitals, up to 1 twinned" in done.stdout
     assert "interrupted: nothing violated so far" in done.stdout
 

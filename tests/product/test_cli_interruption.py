@@ -25,7 +25,7 @@ def test_ctrl_c_twice_in_a_run_leaves_ledgers_and_a_summary(tmp_path: Path) -> N
     status, out, err = ended(process)
     assert status == 130
     assert err.endswith("tclearn: stopping after the current event\n")
-    assert "interrupted: what was recorded is on the disk and can be audited" in out
+    assert "interrupted: the recorded blocks are on disk and can be audited" in out
     found = summary(tmp_path / "r")
     assert found["status"] == "interrupted"
     assert found["replicas"]["hospital-1"]["height"] >= 4
@@ -94,7 +94,7 @@ def test_a_full_disk_is_a_sentence_and_earlier_blocks_stay(tmp_path: Path) -> No
     assert status == 2
     assert sentence.startswith("tclearn: cannot write the ledger r/ledger/hospital-")
     assert sentence.endswith(": File too large")
-    assert note == "tclearn: what was recorded before is on the disk: tclearn audit r"
+    assert note == "tclearn: the blocks recorded so far are on disk: tclearn audit r"
     found = summary(tmp_path / "r")
     assert (found["status"], found["replicas"]) == ("failed", None)
     assert found["reason"] == sentence.removeprefix("tclearn: ")
@@ -111,7 +111,10 @@ def test_a_reader_that_leaves_in_a_run_stops_it(tmp_path: Path) -> None:
     assert process.wait() == 141
     process.stderr.close()
     found = summary(tmp_path / "r")
-    assert (found["status"], found["reason"]) == ("failed", "nobody reads stdout any more")
+    assert (found["status"], found["reason"]) == (
+        "failed",
+        "the reader of stdout has closed the pipe",
+    )
     check_incomplete(tmp_path, ("INCOMPLETE",))
 
 

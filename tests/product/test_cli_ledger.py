@@ -252,7 +252,7 @@ def test_an_audit_says_how_far_each_replica_is_covered(copy: Path, tmp_path: Pat
     assert covered["hospital-1"] == {"checkpoint": 5, "anchor": None, "policy": None}
     assert covered["hospital-3"] == {"checkpoint": 0, "anchor": None, "policy": None}
     head, first, second, third = tclearn("audit", copy, cwd=tmp_path).stdout.splitlines()[:4]
-    assert head.split()[-2:] == ["records", "signed"]
+    assert head.split()[-2:] == ["blocks", "signed"]
     assert first.split()[-2:] == ["5", "5"]
     assert second.split()[:2] == ["hospital-2", "missing"]
     assert third.split()[-2:] == ["5", "0"]

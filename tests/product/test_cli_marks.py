@@ -32,7 +32,7 @@ def own(place: Path, tmp_path: Path) -> Path:
 def test_a_leaked_copy_is_traced_to_its_member(place: Path) -> None:
     leaked = place / "hospital-2.safetensors"
     status, out, _ = called("watermark", "trace", leaked, "--run", place / "run")
-    assert (status, out.splitlines()[-1]) == (0, "made from the copy of: hospital-2")
+    assert (status, out.splitlines()[-1]) == (0, "derived from the copy of: hospital-2")
     words = ("watermark", "trace", place / "model.safetensors", "--run", place / "run", "--json")
     status, out, _ = called(*words)
     assert (status, json.loads(out)["named"]) == (1, [])
@@ -86,8 +86,8 @@ def test_a_model_is_what_its_card_says(own: Path, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("change", "sentence"),
     [
-        ("drop the first line", "register.jsonl:1: a line before it was changed, added or removed"),
-        ("swap two lines", "register.jsonl:1: a line before it was changed, added or removed"),
+        ("drop the first line", "register.jsonl:1: an earlier line was changed, added or removed"),
+        ("swap two lines", "register.jsonl:1: an earlier line was changed, added or removed"),
         ("spoil a signature", "register.jsonl:1: the signature of hospital-1 does not verify"),
         ("nonsense", "register.jsonl:1: expected a signed statement, found something else"),
     ],
@@ -121,7 +121,7 @@ def test_faulty_words_are_answered_by_a_sentence(own: Path) -> None:
         ("export-model", run, "--height", "99"): "ends at height 5; give a height that it has",
         ("watermark", "extract", model, "--key", own / "key"): "key is not a watermark key",
         ("watermark", "extract", model, "--key", own / "none"): "none: No such file",
-        ("watermark", "trace", own / "text", "--run", run): "text holds no model",
+        ("watermark", "trace", own / "text", "--run", run): "text contains no model",
     }
     for words, sentence in faults.items():
         status, out, err = called(*words)

@@ -10,7 +10,7 @@ from tests.product.program import one_object, tclearn
 SMALL = ("--set", "rounds=1", "--set", "faults=[]", "--set", "signature=Ed25519")
 QUICK = ("run", "quickstart", *SMALL, "--set", "model={kind: logistic}", "--quiet")
 
-TAKEN = "tclearn: taking the newest run: runs/quickstart-2\n"
+TAKEN = "tclearn: using the newest run: runs/quickstart-2\n"
 
 
 @pytest.fixture(scope="module")
@@ -55,7 +55,7 @@ def test_so_does_a_report(place: Path) -> None:
 
 def test_a_comparison_is_filled_up_with_the_newest_runs(place: Path) -> None:
     both = tclearn("compare", "--json", cwd=place)
-    assert both.stderr == "tclearn: taking the newest runs: runs/quickstart runs/quickstart-2\n"
+    assert both.stderr == "tclearn: using the newest runs: runs/quickstart runs/quickstart-2\n"
     assert one_object(both.stdout)["runs"] == ["runs/quickstart", "runs/quickstart-2"]
     other = tclearn("compare", "runs/quickstart-2", "--json", cwd=place)
     assert one_object(other.stdout)["runs"] == ["runs/quickstart-2", "runs/quickstart"]
@@ -64,4 +64,4 @@ def test_a_comparison_is_filled_up_with_the_newest_runs(place: Path) -> None:
 def test_without_a_run_a_sentence_says_how_to_make_one(tmp_path: Path) -> None:
     done = tclearn("audit", cwd=tmp_path)
     assert (done.returncode, done.stdout) == (2, "")
-    assert "runs holds no run; give the directory of a run, or make one" in done.stderr
+    assert "runs contains no run; give the directory of a run, or create one" in done.stderr

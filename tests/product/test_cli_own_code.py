@@ -111,7 +111,7 @@ WRONG_PROTOCOLS = {
                 while True:
                     pass
         """,
-        "mine.py:7: had not ended after 0.2 s of computing, at hospital-1, given Begin",
+        "mine.py:7: did not finish within 0.2 s of CPU time, at hospital-1, given Begin",
     ),
     "a decision that nobody could check": (
         """
@@ -142,7 +142,7 @@ def test_what_is_wrong_with_a_protocol_is_a_sentence_with_its_line(
     assert (status, out) == (2, "")
     first, *more = err.splitlines()
     assert first.startswith(f"tclearn: {sentence}")
-    assert all(each.startswith("tclearn: what led there: tclearn explore ") for each in more)
+    assert all(each.startswith("tclearn: to reproduce: tclearn explore ") for each in more)
 
 
 def test_an_error_of_a_replication_names_its_line_and_its_cell(tmp_path: Path) -> None:

@@ -84,7 +84,7 @@ def test_failed_nodes_are_left_out(tmp_path: Path) -> None:
         (["--only", "split"], 0, "2 of these 4 (50 %) can split the rest by lying together"),
         (["--only", "quorum"], 0, "The smallest quorum has 3 nodes, 75 % of the core"),
         (["--only", "halt", "--without", "Cork,Derry"], 1, "There is no quorum"),
-        (["--only", "intersection", "--limit", "1 us"], 3, "was not settled in time"),
+        (["--only", "intersection", "--limit", "1 us"], 3, "was not decided within the time limit"),
         (["--only", "halt", "--merge-by", "country"], 2, ""),
     ],
 )
@@ -119,7 +119,7 @@ def test_the_picture_holds_all_it_needs(tmp_path: Path) -> None:
 def test_at_the_limit_the_answers_are_partial(tmp_path: Path) -> None:
     done = tclearn("quorums", nodes(tmp_path), "--limit", "1 us", cwd=tmp_path)
     assert done.returncode == 3, done.stderr
-    assert "Whether every two quorums share a node was not settled in time." in done.stdout
+    assert "Quorum intersection was not decided within the time limit." in done.stdout
     assert "The time limit was reached" in done.stdout
 
 
@@ -133,9 +133,9 @@ def test_at_the_limit_the_answers_are_partial(tmp_path: Path) -> None:
             ["quickstart", "--merge-by", "planet"],
             "expected an attribute to merge by, found 'planet'",
         ),
-        (["quickstart", "--without", "nobody"], "expected a node of it, found 'nobody'"),
+        (["quickstart", "--without", "nobody"], "expected one of its nodes, found 'nobody'"),
         (["suggest"], "expected either FILE or --organisations"),
-        (["suggest", "--organisations", "3,x"], "--organisations: expected how many hospitals"),
+        (["suggest", "--organisations", "3,x"], "--organisations: expected the number of"),
     ],
 )
 def test_misuse_gets_one_sentence(words: list[str], message: str, tmp_path: Path) -> None:

@@ -173,7 +173,7 @@ def test_a_killed_run_is_compared_and_its_end_is_not_vouched_for(
     (run / "run.json").write_text(json.dumps({**kept, "status": "running"}), "utf-8")
     status, found = replayed(run)
     assert (status, found["differences"]) == (3, [])
-    assert "the run says that it is running" in found["unchecked"][0]
+    assert "the run reports that it is running" in found["unchecked"][0]
 
 
 def test_one_hospital_is_told_of_step_by_step(small: Path, replayed: Replayed) -> None:
@@ -225,7 +225,7 @@ def test_people_read_a_line_for_each_slot_and_one_slot_in_full(
 ) -> None:
     show(replay_command(small, 4, "hospital-2"))
     lines = capfd.readouterr().out.splitlines()
-    assert lines[0].startswith("what hospital-2 knew and decided, up to slot 4")
+    assert lines[0].startswith("what hospital-2 received and decided, up to slot 4")
     assert [line.split()[1] for line in lines if line.startswith("slot ")] == ["1", "2", "3", "4"]
     assert "judges accept (ok)" in lines[2]
     full = lines[lines.index("slot 4 in full") + 1 :]

@@ -169,7 +169,7 @@ def test_too_many_hospitals_for_the_data_are_named_where_they_stand(
 
 def test_an_unknown_cost_profile_is_a_sentence(tmp_path: Path) -> None:
     done = tclearn("run", "quickstart", "--set", "costs=fast", cwd=tmp_path)
-    check_refused(done, "profiles by name: default", tmp_path)
+    check_refused(done, "built-in profiles: default", tmp_path)
 
 
 def test_an_unknown_signature_library_is_a_sentence(tmp_path: Path) -> None:

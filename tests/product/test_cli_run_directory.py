@@ -25,7 +25,9 @@ def refusing(number: int) -> Callable[..., Any]:
 def test_a_run_takes_an_empty_directory_once(tmp_path: Path) -> None:
     directory = RunDirectory(tmp_path / "a" / "b")
     directory.create("scenario: x\n", {"status": "running"})
-    with pytest.raises(StoreError, match="b holds another run; give another directory with --out"):
+    with pytest.raises(
+        StoreError, match="b contains another run; give another directory with --out"
+    ):
         directory.create("scenario: y\n", {})
     assert (directory.path / "scenario.yaml").read_text() == "scenario: x\n"
 
@@ -36,7 +38,7 @@ def test_of_two_runs_that_start_at_once_one_gets_the_directory(
     directory = RunDirectory(tmp_path)
     directory.create("scenario: x\n", {"status": "running"})
     monkeypatch.setattr(RunDirectory, "check_free", lambda _: None)  # it looked a moment too early
-    with pytest.raises(StoreError, match="holds another run"):
+    with pytest.raises(StoreError, match="contains another run"):
         directory.create("scenario: y\n", {})
     assert '"running"' in (tmp_path / "run.json").read_text()
 

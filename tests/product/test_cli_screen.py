@@ -74,14 +74,18 @@ def test_a_scenario_ends_with_a_screening(tmp_path: Path) -> None:
 
 def test_faulty_words_are_answered_by_a_sentence(tmp_path: Path) -> None:
     faults = {
-        ("screen", "--cohort", "oasis"): "oasis: no such cohort; there are breast-cancer, ageing",
+        (
+            "screen",
+            "--cohort",
+            "oasis",
+        ): "oasis: no such cohort; known cohorts: breast-cancer, ageing",
         ("screen", "--model", "cnn"): "--model cnn: expected logistic or mlp",
         ("screen", "x", "--cohort", "ageing"): "a RUN has its own cohort and model",
         ("run", "screening", "--set", "data.test_fraction=0%"): "screening needs a test set T",
         (
             *("run", "screening", "--set"),
             "model={kind: mlp, hidden: [8, 8, 8]}",
-        ): "3 hidden layers need 6 encrypted products in a row, and screening has 2",
+        ): "3 hidden layers need 6 levels of encrypted multiplication, and screening supports 2",
     }
     for words, sentence in faults.items():
         done = tclearn(*words, cwd=tmp_path)

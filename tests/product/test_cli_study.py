@@ -97,7 +97,7 @@ def test_a_replication_becomes_a_scenario_with_its_faults(
     assert outcome.findings[Property.AGREEMENT].status is Status.VIOLATED
     with pytest.raises(StudyError, match="no such cell; they are called 0001-f002 to 0001-f002"):
         replication_yaml(Path("s"), "0001-f003", 0)
-    with pytest.raises(StudyError, match="holds no study; give the directory"):
+    with pytest.raises(StudyError, match="contains no study; give the directory"):
         replication_yaml(Path("t"), "0001", 0)
 
 
@@ -178,7 +178,7 @@ def test_a_directory_of_another_study_or_version_is_refused(
     with pytest.raises(StudyError) as raised:
         study("replications=1")
     assert str(raised.value) == (
-        "s holds a study; continue it with --resume, or give another directory with --out"
+        "s contains a study; continue it with --resume, or give another directory with --out"
     )
     for override, difference in (
         ("seed=7", "seed is 42 there, and 7 here"),
@@ -190,7 +190,9 @@ def test_a_directory_of_another_study_or_version_is_refused(
         with pytest.raises(StudyError) as raised:
             study("replications=1", override, resume=True)
         said = str(raised.value)
-        assert said.startswith(f"s holds results of another study: {difference}; they stay; to ")
+        assert said.startswith(
+            f"s contains results of another study: {difference}; they are kept; to "
+        )
         assert said.endswith(" --out s-2")
     found = summary(Path("s"))
     found["identity"] = "0" * 64
@@ -225,7 +227,7 @@ def test_a_directory_with_other_files_is_refused(
     Path("x.yaml").write_text(RATES)
     Path("s").mkdir()
     Path("s/thesis.tex").touch()
-    with pytest.raises(StudyError, match=r"^s holds other files \(thesis.tex\); give another"):
+    with pytest.raises(StudyError, match=r"^s contains other files \(thesis.tex\); give another"):
         study()
     assert [each.name for each in Path("s").iterdir()] == ["thesis.tex"]
 
@@ -238,9 +240,7 @@ def test_to_go_on_with_nothing_is_a_sentence_and_begins_nothing(
     Path("x.yaml").write_text(RATES)
     with pytest.raises(StudyError) as raised:
         study("replications=1", out=out, resume=True)
-    assert str(raised.value) == (
-        f"{named} holds no study to resume; leave out --resume to begin one"
-    )
+    assert str(raised.value) == f"{named} contains no study to resume; omit --resume to start one"
     assert [each.name for each in Path().rglob("*")] == ["x.yaml"]
 
 

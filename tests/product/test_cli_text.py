@@ -58,7 +58,7 @@ def test_of_two_with_one_name_the_scenario_is_shown_and_the_study_named() -> Non
     for name in BOTH:
         shown, asked = tclearn("show", name), tclearn("show", name, "--study")
         assert f"\nscenario: {name}\n" in shown.stdout
-        assert shown.stderr == f"tclearn: {name} is a study, too: tclearn show {name} --study\n"
+        assert shown.stderr == f"tclearn: {name} is also a study: tclearn show {name} --study\n"
         assert f"\nstudy: {name}\n" in asked.stdout
         assert asked.stderr == ""
     assert "scenario" in one_object(tclearn("show", "zkfl-pq", "--json").stdout)

@@ -45,7 +45,7 @@ protocol:
   quorum_sets:
     default: {threshold: 4, validators: [hospital-1, hospital-2, hospital-3]}
 """,
-        "threshold: expected a threshold from 1 to 3, its entries, found 4",
+        "threshold: expected a threshold from 1 to 3 (its number of entries), found 4",
     ),
     "binary": (b"\x7fELF\x00\x01\xff\xfe", "x.yaml:1: expected UTF-8 text, found other bytes"),
     "empty": (b"", "x.yaml: expected a scenario, found nothing"),
@@ -74,9 +74,9 @@ FAULTY_WORDS = [
     (["audit", "missing"], "missing is not a run: cannot read missing/ledger: No such file"),
     (["audit", "file"], "file is not a run: cannot read file/ledger: Not a directory"),
     (["audit", "empty"], "empty is not a run: cannot read empty/ledger: No such file"),
-    (["audit", "hollow"], "hollow is not a run: hollow/ledger holds no replica"),
-    (["run", "quickstart", "--out", "full"], "full holds other files (note.txt); give another"),
-    (["run", "quickstart", "--out", "taken"], "taken holds another run; give another directory"),
+    (["audit", "hollow"], "hollow is not a run: hollow/ledger contains no replica"),
+    (["run", "quickstart", "--out", "full"], "full contains other files (note.txt); give another"),
+    (["run", "quickstart", "--out", "taken"], "taken contains another run; give another directory"),
     (["run", "quickstart", "--out", "file"], "file is not a directory; give another directory"),
     (["run", "quickstart", "--out", "file/x"], "file is not a directory; give another directory"),
     (["run", "quickstart", "--out", "x" * 300], "File name too long; give another directory"),

@@ -81,7 +81,7 @@ def test_each_column_has_its_role_kind_values_and_gaps(found: dict[str, Any]) ->
     ("column", "remark"),
     [
         ("ward", "'SURGERY', 'Surgery' differ in spelling only"),
-        ("stage", "holds the numbers 1, 2, 3, 4 only: if they are codes"),
+        ("stage", "contains the numbers 1, 2, 3, 4 only: if they are codes"),
         ("age", "is 999 in 8 rows, far from all others"),
         ("glucose", "at Hôpital Évry: another unit?"),
         ("smoker", "Hôpital Évry writes 'yes', and the others write '0', '1'"),

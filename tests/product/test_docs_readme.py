@@ -43,7 +43,7 @@ FORMS = (
     (r"\b[0-9a-f]{16}\b", "<short digest>"),
     (r"\d+\.\d %", "<percent>"),
     (r"\b\d+\.\d\d s\b", "<time>"),
-    (r"\b\d+ (of \d+ accept|x |events|signatures|different|cosignatures|times|verdicts)", r"# \1"),
+    (r"\b\d+ (of \d+ accept|x |events|signatures|distinct|cosignatures|times|verdicts)", r"# \1"),
     (r" +", " "),
 )
 """What differs between machines and versions, and the form in which it is compared."""

@@ -47,7 +47,7 @@ def test_a_scenario_is_given_as_keys_text_or_a_file_and_a_cell_runs_twice() -> N
 def test_a_taken_folder_stays_and_the_next_is_named(capfd: pytest.CaptureFixture[str]) -> None:
     first = tclearn.run(SMALL, "kept")
     second = tclearn.run(SMALL, "kept", settings={"rounds": np.int64(2)})
-    assert capfd.readouterr().err == "tclearn: kept is taken; this run is in kept-2\n"
+    assert capfd.readouterr().err == "tclearn: kept already exists; this run is in kept-2\n"
     assert (first.facts.accepted, second.facts.accepted) == (1, 2)
     assert tclearn.load_run("kept").summary == first.summary
 

@@ -92,7 +92,7 @@ def test_what_is_neither_run_nor_study_is_refused(tmp_path: Path) -> None:
 
 def test_options_that_say_nothing_are_refused(run: Path, tmp_path: Path) -> None:
     study = make_study(tmp_path, threshold_results())
-    assert "give --figures DIR" in refused(tmp_path, run, "--format", "png")
+    assert "requires --figures DIR" in refused(tmp_path, run, "--format", "png")
     assert "no slot 99; its slots are 1 to 5" in refused(tmp_path, run, "--slot", "99")
     assert "a study has no slots" in refused(tmp_path, study, "--slot", "1")
     assert "no directory" in refused(tmp_path, run, "--out", "none/r.html")

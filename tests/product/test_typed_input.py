@@ -34,10 +34,10 @@ def test_spellings_of_a_quantity(read, texts, value):
     ("read", "text", "advice"),
     [
         (parse_duration, "2 m", "'min' or 'ms'?"),
-        (parse_duration, "500 ns", "known are us, ms"),
+        (parse_duration, "500 ns", "known units: us, ms"),
         (parse_duration, "1,500 ms", "may be 1.500 or 1500"),
         (parse_bandwidth, "20 MB/s", "write 160 Mbit/s"),
-        (parse_bandwidth, "1 Tbit/s", "known are bit/s"),
+        (parse_bandwidth, "1 Tbit/s", "known units: bit/s"),
         (parse_fraction, "5", "from 0 to 1"),
     ],
 )

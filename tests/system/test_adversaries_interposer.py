@@ -254,7 +254,7 @@ def broken(*said: dict[str, Any]) -> str:
         ),
         (
             {"kind": "slices", "hospital": "hospital-1", "threshold": 2},
-            "expected a threshold from 1 to 1, its entries, found 2",
+            "expected a threshold from 1 to 1 (its number of entries), found 2",
         ),
         (
             {"kind": "slices", "hospital": "hospital-1", "validators": ["hospital-2"] * 2},
@@ -296,8 +296,8 @@ def test_a_broken_lie_is_named_with_its_reason(fault: dict[str, Any], sentence: 
 
 def test_a_split_is_alone_with_the_network() -> None:
     twin = {"kind": "twin", "hospital": "hospital-1"}
-    assert "a split makes the twins and the partition itself" in broken({"kind": "split"}, twin)
-    assert "a split makes the twins" in broken({"kind": "split"}, {"kind": "split"})
+    assert "a split creates its own twins and partition" in broken({"kind": "split"}, twin)
+    assert "a split creates its own twins" in broken({"kind": "split"}, {"kind": "split"})
 
 
 def test_a_lie_stands_once_for_each_hospital() -> None:

@@ -159,7 +159,7 @@ def test_a_plan_with_too_few_liars_says_that_the_bound_forbids_it() -> None:
     plan = plan_split(coalition(7), 2, deletion=True)
     assert not plan.possible
     assert (plan.needed, len(plan.liars)) == (3, 2)
-    assert plan.reason == "3 hospitals must lie for a fork, and only 2 may"
+    assert plan.reason == "a fork needs 3 Byzantine hospitals, and only 2 are allowed"
 
 
 def test_a_liar_whose_own_quorum_set_is_in_the_way_lies_about_it() -> None:

@@ -249,7 +249,7 @@ def test_people_see_a_table(
     shown = capsys.readouterr().out
     assert [line.split()[0] for line in shown.splitlines()[:3]] == ["candidate", "good", "nan"]
     assert "94.4 %" in shown
-    assert "keep it     with --out FILE" in shown
+    assert "to save     use --out FILE" in shown
 
 
 def test_what_was_measured_is_printed_where_it_cannot_be_written(

@@ -180,7 +180,7 @@ def test_a_quarantine_that_too_few_blameless_hospitals_wanted_violates_accountab
         _, finding = quarantined(refusing)
         assert finding.status is Status.VIOLATED
         assert "h1 was quarantined at height 2 for the candidate of height 1" in finding.reason
-        assert finding.reason.endswith("too few blameless hospitals refused: h2")
+        assert finding.reason.endswith("too few honest hospitals refused: h2")
 
 
 def test_a_poisoner_in_quarantine_is_not_counted() -> None:

@@ -155,7 +155,7 @@ def test_secrecy_is_violated_once_three_sums_of_one_slot_give_an_update(whole: A
         checker.appended(replace(collected, core=core), 7)
         finding = checker.findings()[Invariant.CONFIDENTIALITY]
         assert finding.status is status
-    assert "give the update of hospital-1" in finding.reason
+    assert "reveal the update of hospital-1" in finding.reason
 
 
 def test_a_sum_of_something_else_than_was_trained_is_noticed(whole: Any) -> None:
@@ -290,7 +290,7 @@ def test_each_malformed_part_of_a_hidden_round_is_refused_and_changes_nothing(
         "BAD_PROOF_FILE": 4,
     }
     assert {words: sum(words in each for each in refused) for words in expected} == expected
-    assert any("expected the pledged one" in each for each in refused)
+    assert any("expected the committed one" in each for each in refused)
     assert any("share of" in each for each in refused)
 
 
@@ -422,7 +422,7 @@ def test_who_says_nothing_in_a_dispute_is_named_as_silent(tmp_path: Path) -> Non
     refused = {(line["at"], line["from"]) for line in found.lines("refuse")}
     assert refused == {(f"hospital-{number}", "hospital-5") for number in (1, 2, 3, 4)}
     reason = found.outcome.findings[Invariant.OPENING].reason
-    assert reason.endswith("; that of slot 2 did not open: hospital-5 is silent")
+    assert reason.endswith("; that of slot 2 could not be recovered: hospital-5 is silent")
 
 
 def test_who_answers_some_alone_makes_nobody_else_look_silent(tmp_path: Path) -> None:
@@ -490,7 +490,7 @@ def test_two_who_back_each_other_are_not_named_until_their_seed_is_drawn(
     assert found.outcome.as_expected, found.outcome.findings
     why = "an unidentified hospital cheated"
     assert found.outcome.findings[Invariant.OPENING].reason.endswith(
-        f"; that of slot 2 did not open: {why}"
+        f"; that of slot 2 could not be recovered: {why}"
     )
     assert {line["reason"] for line in found.lines("refuse")} == {
         f"the sum of slot 2 does not open: {why}"

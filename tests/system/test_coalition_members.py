@@ -233,7 +233,7 @@ def test_a_notice_that_makes_no_sense_is_one_sentence(text: str, sentence: str) 
 @pytest.mark.parametrize(
     ("rest", "sentence"),
     [
-        ("protocol: {rule: 3/4}", "members change under the rules"),
+        ("protocol: {rule: 3/4}", "membership changes require one of the rules"),
         (
             (
                 "proof: {norm_bound: 1.0}\nprotection: {aggregation: he-threshold}\n"
@@ -252,7 +252,7 @@ def test_where_members_have_to_stay_nobody_leaves(rest: str, sentence: str) -> N
 
 def test_somebody_founds_the_coalition() -> None:
     joins = ", ".join(f"{{kind: join, hospital: hospital-{n}, from_round: 1}}" for n in range(1, 5))
-    with pytest.raises(ScenarioError, match="one must be there from the start"):
+    with pytest.raises(ScenarioError, match="at least one must be a founding member"):
         parse(f"{SMALL}notices: [{joins}]", "small.yaml")
 
 

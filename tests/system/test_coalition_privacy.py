@@ -67,8 +67,8 @@ def test_who_hands_in_more_often_gives_more_away(tmp_path: Path) -> None:
     [
         ("level: hospital", "proof: {norm_bound: 1}", "at least .* the length of a noised update"),
         ("level: patient", "", "the data identify no patients"),
-        ("epsilon: 0.05", "", "needs noise .* drowns the gradients"),
-        ("epsilon: 0.000001", "", "needs noise .* drowns the gradients"),
+        ("epsilon: 0.05", "", "needs noise .* overwhelms the gradients"),
+        ("epsilon: 0.000001", "", "needs noise .* overwhelms the gradients"),
     ],
 )
 def test_what_cannot_be_had_is_refused(changed: str, more: str, sentence: str) -> None:
@@ -110,4 +110,4 @@ def test_level_record_and_a_large_delta_report_what_they_mean_for_a_patient():
         f"epsilon {loss.patient_epsilon:g} for a patient with {loss.rows_max} rows"
         in privacy_words(loss)
     )
-    assert "promises nothing at 4 hospitals" in privacy_words(loss)
+    assert "gives no guarantee at 4 hospitals" in privacy_words(loss)

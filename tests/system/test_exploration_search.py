@@ -144,18 +144,18 @@ def test_a_trace_says_who_is_cut_off_who_says_what_and_who_decides() -> None:
         "  hospital-1 runs twice",
         "  hospital-1, hospital-2, hospital-3 may decide A",
         "  hospital-4, hospital-5, hospital-1/twin may decide B",
-        "  'vote A' is said by hospital-1, hospital-2, hospital-3",
-        "  'vote B' is said by hospital-4, hospital-5, hospital-1/twin",
+        "  'vote A' is sent by hospital-1, hospital-2, hospital-3",
+        "  'vote B' is sent by hospital-4, hospital-5, hospital-1/twin",
         f"round 1, 0.25 s: hospital-1, {OTHERS} | hospital-5, hospital-1/twin",
         "  A is decided by hospital-1, hospital-2, hospital-3, hospital-4",
-        "round 2, 0.50 s: the network is whole",
+        "round 2, 0.50 s: the network is connected",
         "  everybody may decide A, B",
         "  A is decided by hospital-5",
         "  B is decided by hospital-1/twin",
     )
     assert told.conclusion() == [
         "nothing violated; decided after 2 rounds",
-        "hospital-1 convicts itself: two statements in slot 1, each a vote",
+        "hospital-1 is proven faulty by its own statements: two statements in slot 1, each a vote",
     ]
 
 

@@ -243,7 +243,7 @@ def test_years_are_what_somebody_assumes() -> None:
 @pytest.mark.parametrize(
     ("protection", "reason"),
     [
-        ({"trust": "B"}, "an eavesdropper sees them"),
+        ({"trust": "B"}, "an eavesdropper can read them"),
         ({"trust": "C", "transport": "hybrid"}, "the leader sees them"),
         (
             {"trust": "C", "transport": "hybrid", "aggregation": "he-threshold"},
@@ -274,9 +274,15 @@ def test_what_cannot_protect_is_refused_with_the_reason(
         ({"proof": None}, "needs proofs to verify the aggregate"),
         ({"hospitals": 3}, "needs 4 to 64 hospitals, found 3"),
         ({"hospitals": 65}, "needs 4 to 64 hospitals, found 65"),
-        ({"protocol": {"rule": "majority"}}, "a fork of the ledger would expose single updates"),
-        ({"protocol": {"name": "authority"}}, "a fork of the ledger would expose single updates"),
-        ({"combination": {"rules": ["median"]}}, "needs single updates"),
+        (
+            {"protocol": {"rule": "majority"}},
+            "a fork of the ledger would expose individual updates",
+        ),
+        (
+            {"protocol": {"name": "authority"}},
+            "a fork of the ledger would expose individual updates",
+        ),
+        ({"combination": {"rules": ["median"]}}, "needs individual updates"),
     ],
     ids=["in turn", "unproven", "three", "65", "by majority", "by one", "compared"],
 )

@@ -295,7 +295,9 @@ def test_of_an_interrupted_run_what_was_recorded_is_compared(tmp_path: Path) -> 
     assert 1 < shortest <= END
     report = audit_by_replay(run, "L5")
     assert report.findings == ()
-    assert f"{H1}: the replay goes on from height {len(blocks_of(run, H1))}" in report.unchecked[0]
+    assert (
+        f"{H1}: the replay continues from height {len(blocks_of(run, H1))}" in report.unchecked[0]
+    )
 
 
 # Verdicts and claims: level L4
@@ -487,8 +489,8 @@ def test_what_follows_a_broken_block_is_left_to_the_levels_below(run: Path) -> N
     report = audit_by_replay(run, "L5")
     assert report.findings == ()
     assert report.unchecked == (
-        "hospital-1: not revalidated from height 2 on: the block is not sound (BAD_HEIGHT)",
-        "hospital-1: not replayed from height 2 on: the block is not sound (BAD_HEIGHT)",
+        "hospital-1: not revalidated from height 2 on: the block is invalid (BAD_HEIGHT)",
+        "hospital-1: not replayed from height 2 on: the block is invalid (BAD_HEIGHT)",
     )
 
 
@@ -613,7 +615,7 @@ def test_an_empty_replica_is_named_and_the_others_are_replayed(run: Path) -> Non
     write(run, H2, [])
     report = audit_by_replay(run, "L5")
     assert report.findings == ()
-    assert report.unchecked == (f"{H2}: holds no block",)
+    assert report.unchecked == (f"{H2}: contains no block",)
 
 
 # The audit itself

@@ -168,7 +168,7 @@ def test_the_proofs_of_the_quickstart_give_way_to_an_edit(setting: str) -> None:
     edited, (sentence,) = loaded("training.scheme=fedavg", setting, name="quickstart")
     assert edited.proof is None
     assert sentence.startswith(f"--set {setting[:9]}")
-    assert "leaves out the norm proofs" in sentence
+    assert "disables the norm proofs" in sentence
 
 
 def test_other_proofs_are_removed_only_on_request() -> None:

@@ -112,12 +112,12 @@ FAULTY: list[tuple["nx.Graph[Any]", str]] = [
         nx.path_graph(["ghent", "leuven", "lieg"]),
         "node 'lieg': unknown hospital 'lieg'; did you mean 'liege'?",
     ),
-    (nx.path_graph(HOSPITALS[:2]), "expected a node for each hospital, none is 'liege'"),
+    (nx.path_graph(HOSPITALS[:2]), "expected a node for each hospital, found none for 'liege'"),
     (edge(latency=-1.0), "ghent - leuven: latency: expected a delay such as '50 ms', found '-1.0'"),
     (edge(jitter=3.0), "ghent - leuven: jitter: requires a latency above zero"),
     (
         edge(loss=2.0),
-        ("ghent - leuven: loss: expected a fraction from 0 to 1, such as 0.05 or 5 %, found '2.0'"),
+        "ghent - leuven: loss: expected a fraction from 0 to 1, such as 0.05 or 5 %, found '2.0'",
     ),
     (
         edge(bandwidth=20.0),
@@ -145,7 +145,7 @@ def test_hospitals_that_no_edge_reaches_are_refused(tmp_path: Path) -> None:
     graph = nx.path_graph(HOSPITALS[:2])
     graph.add_node("liege")
     path = written(graph, tmp_path / "links.graphml")
-    with pytest.raises(ScenarioError, match="no edges lead from 'ghent' to 'liege'; add one"):
+    with pytest.raises(ScenarioError, match="no path leads from 'ghent' to 'liege'; add one"):
         read_graph(path, HOSPITALS)
 
 
@@ -153,7 +153,7 @@ def test_two_nodes_of_one_name_are_refused(tmp_path: Path) -> None:
     graph: nx.Graph[Any] = nx.Graph()
     graph.add_nodes_from(enumerate({"name": name} for name in (*HOSPITALS, "ghent")))
     path = written(graph, tmp_path / "links.graphml")
-    with pytest.raises(ScenarioError, match="'ghent' is the name of two nodes"):
+    with pytest.raises(ScenarioError, match="two nodes are named 'ghent'"):
         read_graph(path, HOSPITALS)
 
 

@@ -61,7 +61,7 @@ def test_a_run_that_was_moved_is_replayed_with_the_data_where_they_are(
     run = moved(made, tmp_path)
     without = audit_by_replay(run, "L4")
     assert not without.findings
-    assert "the data are not here (ward.csv, SHA-256 " in without.unchecked[0]
+    assert "the data were not found (ward.csv, SHA-256 " in without.unchecked[0]
     found = replay(run, lambda *_: None, data=made / "ward.csv")
     assert (found.replayed, found.differences, found.unchecked) == (True, (), ())
     shutil.copy(made / "ward.csv", tmp_path / "sent")  # beside the run

@@ -126,7 +126,7 @@ def latency(distribution: str, **settings: str) -> dict[str, Any]:
     return {"network": {"latency": {"distribution": distribution, **settings}}}
 
 
-NAMES_OF_THREE = "known are hospital-1, hospital-2, hospital-3"
+NAMES_OF_THREE = "known names: hospital-1, hospital-2, hospital-3"
 
 BROKEN: list[tuple[dict[str, Any], str]] = [
     # what is read field by field
@@ -172,7 +172,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"protocol": {"rul": "majority"}}, "protocol.rul: unknown key; did you mean 'rule'?"),
     (
         {"model": {"kind": "logistic", "hidden": [3]}},
-        "model.hidden: unknown key; known are kind",
+        "model.hidden: unknown key; known names: kind",
     ),
     ({"model": {"kind": "mlp", "hidden": [0]}}, "model.hidden.0: expected at least 1, found 0"),
     (
@@ -236,7 +236,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     (
         poison(factor=3),
         (
-            "faults.0.factor: unknown key; known are kind, hospital, from_round, until_round, "
+            "faults.0.factor: unknown key; known names: kind, hospital, from_round, until_round, "
             "forges, claims, evades, stolen_key, accepts, attack"
         ),
     ),
@@ -256,8 +256,11 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     ({"faults": [7]}, "faults.0: expected a mapping of keys to values, found 7"),
     # names
-    ({"hospitals": ["a", "b", "a"]}, "hospitals.2: 'a' is the name of two hospitals"),
-    ({"hospitals": ["default"]}, "hospitals.0: 'default' is not a hospital's name; choose another"),
+    ({"hospitals": ["a", "b", "a"]}, "hospitals.2: two hospitals are named 'a'"),
+    (
+        {"hospitals": ["default"]},
+        "hospitals.0: 'default' is reserved and cannot name a hospital; choose another",
+    ),
     (
         {"validation": {"checks": ["local", "local"]}},
         "validation.checks.1: 'local' is listed twice",
@@ -312,7 +315,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         quorums(default={"threshold": 3, "validators": ["hospital-1", "hospital-2"]}),
         (
             "protocol.quorum_sets.default.threshold: "
-            "expected a threshold from 1 to 2, its entries, found 3"
+            "expected a threshold from 1 to 2 (its number of entries), found 3"
         ),
     ),
     (
@@ -360,10 +363,10 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         "network.degree: applies to graph 'random-regular' only; remove it",
     ),
     (regular(5, None), "network.degree: missing; graph 'random-regular' needs one, such as 4"),
-    (regular(4, 4), "network.degree: expected less than the 4 hospitals, found 4"),
+    (regular(4, 4), "network.degree: expected fewer than the 4 hospitals, found 4"),
     (regular(5, 3), "network.degree: expected an even number with 5 hospitals, found 3"),
     (regular(5, 2), "network.degree: expected at least 3, found 2"),
-    (edges(["a", "b"]), "network.graph: no edges lead from 'a' to 'c'; add one"),
+    (edges(["a", "b"]), "network.graph: no path leads from 'a' to 'c'; add an edge"),
     (edges(["a", "b"], ["c", "c"]), "network.graph.1: links 'c' with itself; remove it"),
     (
         edges(["a", "b"], ["b", "c"], ["b", "a"]),
@@ -371,14 +374,14 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         edges(["a", "b"], ["b", "c"], ["a", "d"]),
-        "network.graph.2.1: unknown hospital 'd'; known are a, b, c",
+        "network.graph.2.1: unknown hospital 'd'; known names: a, b, c",
     ),
     (edges(["a", "b"], ["b"]), "network.graph.1.1: missing"),
     (
         edges(["a", "b"], {"first": "b"}),  # type: ignore[arg-type]  # what is tested
         (
-            "network.graph.1: expected an edge [hospital, hospital], with a latency or a mapping "
-            "of latency, loss and bandwidth as third entry if they are its own"
+            "network.graph.1: expected an edge [hospital, hospital]; an optional third entry "
+            "is a latency, or a mapping of latency, loss and bandwidth"
         ),
     ),
     (
@@ -447,7 +450,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"network": {"gst": "1 s"}},
-        "network.before_gst: missing; say the latency or the loss before 'gst'",
+        "network.before_gst: missing; give the latency or the loss before 'gst'",
     ),
     (
         {"network": {"before_gst": {"loss": "1 %"}}},

@@ -50,7 +50,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         (),
         (
             "x.yaml:4: time_limit: expected a unit of duration, found 'days'; "
-            "known are us, ms, s, min, h"
+            "known units: us, ms, s, min, h"
         ),
     ),
     (
@@ -74,7 +74,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         (),
         (
             "x.yaml:6: protocol.quorum_sets.default.threshold: "
-            "expected a threshold from 1 to 2, its entries, found 3"
+            "expected a threshold from 1 to 2 (its number of entries), found 3"
         ),
     ),
     (
@@ -89,8 +89,8 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         "scenario: Quick_Start\n",
         (),
         (
-            "x.yaml:1: scenario: expected lower-case letters, digits and '-', a letter first, "
-            "found 'Quick_Start'"
+            "x.yaml:1: scenario: expected lower-case letters, digits and '-', starting with "
+            "a letter, found 'Quick_Start'"
         ),
     ),
     (
@@ -109,17 +109,17 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         (),
         f"x.yaml:2: seed: expected a whole number, found '{'9' * 79}…'",
     ),
-    ('scenario: x\n"a\\nb": 1\n', (), r"x.yaml:2: a\nb: unknown key; known are "),
+    ('scenario: x\n"a\\nb": 1\n', (), r"x.yaml:2: a\nb: unknown key; known names: "),
     # YAML
     (
         "scenario: x\nseed: 1\nseed: 2\n",
         (),
-        "x.yaml:3: seed: this key is in line 2 already; remove one",
+        "x.yaml:3: seed: duplicate of the key in line 2; remove one",
     ),
     (
         "scenario: x\nmodel: {kind: mlp, kind: logistic}\n",
         (),
-        "x.yaml:2: model.kind: this key is in line 2 already; remove one",
+        "x.yaml:2: model.kind: duplicate of the key in line 2; remove one",
     ),
     ("scenario: x\nmodel:\n\tkind: mlp\n", (), "x.yaml:3: found a tab; indent with spaces"),
     (
@@ -142,15 +142,15 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         "scenario: &x x\n",
         (),
-        "x.yaml:1: anchors and aliases are not read; write the value out",
+        "x.yaml:1: anchors and aliases are not supported; write the value out",
     ),
     (
         "scenario: x\nmodel: {<<: *m}\n",
         (),
-        "x.yaml:2: anchors and aliases are not read; write the value out",
+        "x.yaml:2: anchors and aliases are not supported; write the value out",
     ),
-    ("scenario: !!str x\n", (), "x.yaml:1: tags are not read; remove '!!str'"),
-    ("scenario: !x x\n", (), "x.yaml:1: tags are not read; remove '!x'"),
+    ("scenario: !!str x\n", (), "x.yaml:1: tags are not supported; remove '!!str'"),
+    ("scenario: !x x\n", (), "x.yaml:1: tags are not supported; remove '!x'"),
     ("scenario: x\n---\nscenario: y\n", (), "x.yaml:2: expected one document, found another"),
     ("? [a]\n: b\n", (), "x.yaml:1: expected text as a key"),
     ("scenario: x\nseed: \0\n", (), "x.yaml:2: expected printable text, found U+0000"),
@@ -202,7 +202,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         "scenario: x\n",
         ("faults.0.factor=5",),
-        "--set faults.0.factor=5: faults: the list is empty; nothing to set in it",
+        "--set faults.0.factor=5: faults: the list is empty; it has no entry to set",
     ),
     (
         "scenario: x\nseed: 1\n",
@@ -240,7 +240,7 @@ def test_a_faulty_scenario_is_refused_with_place_path_and_advice(
     with pytest.raises(ScenarioError) as caught:
         parse(text, "x.yaml", overrides=overrides)
     found = str(caught.value)
-    assert found.startswith(message) if message.endswith("known are ") else found == message
+    assert found.startswith(message) if message.endswith("known names: ") else found == message
 
 
 def test_at_most_ten_faults_are_reported_at_once() -> None:

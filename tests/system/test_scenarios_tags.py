@@ -77,12 +77,15 @@ def test_a_partition_of_rounds_stops_their_messages_both_ways() -> None:
         (
             ", from_round: 2, until_round: 2",
             "",
-            "x.yaml:11: faults.2.heal: missing; say when the partition heals, or never",
+            (
+                "x.yaml:11: faults.2.heal: missing; give the time at which the partition heals, "
+                "or never"
+            ),
         ),
         (
             "france: [lille, lyon, paris]",
             "france: [lille, lyon, berlin]",
-            "x.yaml:5: tags.country.france.2: 'berlin' has the country 'germany' already",
+            "x.yaml:5: tags.country.france.2: 'berlin' already has the country 'germany'",
         ),
     ],
 )
@@ -113,8 +116,11 @@ def test_a_quorum_is_a_number_or_more_than_a_share(
             "{quorum: 6}",
             "quorum: expected at most 5, all hospitals, found 6: no quorum is possible",
         ),
-        ("{rule: 5/4}", "rule: expected a share below 1, found 5/4: more than all cannot agree"),
-        ("{rule: quorum}", "quorum: missing; say how many hospitals decide, such as 4"),
+        (
+            "{rule: 5/4}",
+            "rule: expected a share below 1, found 5/4: a quorum cannot exceed all hospitals",
+        ),
+        ("{rule: quorum}", "quorum: missing; give the quorum size, such as 4"),
         (
             "{rule: majority, quorum: 4}",
             "quorum: cannot be combined with a rule, found 'majority'; remove one",

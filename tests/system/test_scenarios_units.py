@@ -62,7 +62,7 @@ def test_a_fraction_is_exact_millionths(value: str | float, ppm: int) -> None:
         ("-5", "expected a duration such as '50 ms', found '-5'"),
         ("", "expected a duration such as '50 ms', found ''"),
         ("\u0665 s", "expected a duration such as '50 ms', found '\u0665 s'"),  # a digit, not ASCII
-        ("5 days", "expected a unit of duration, found 'days'; known are us, ms, s, min, h"),
+        ("5 days", "expected a unit of duration, found 'days'; known units: us, ms, s, min, h"),
         ("0.5 us", "expected a whole number of microseconds, found '0.5 us'; round it"),
         (
             "1.000000000000000000000000000000000001 s",

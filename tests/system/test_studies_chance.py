@@ -147,7 +147,7 @@ def test_paired_rates_have_newcombes_interval() -> None:
             "combined with 'chance'",
         ),
         ({"question": "{kind: threshold, of: agreement}"}, "a threshold is a number of faulty"),
-        ({"question": "{kind: difference, of: agreement}"}, "missing; say what each cell is"),
+        ({"question": "{kind: difference, of: agreement}"}, "missing; give the axis and value"),
         ({"question": "{kind: rate, of: agreement, against: {x: 1}}"}, "applies to a difference"),
         (
             {"question": "{kind: difference, of: agreement, against: {rate: none}}"},

@@ -152,13 +152,13 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         HEAD + "question: {of: final_score}\n",
         (),
-        "x.yaml:3: question.of: no measure of fidelity 'protocol': 'final_score'; known are",
+        "x.yaml:3: question.of: no measure of fidelity 'protocol': 'final_score'; known names:",
     ),
     (
         HEAD
         + "question: {kind: mean, of: messages, worst_over: attack}\nsweep: {hospitals: [4, 7]}\n",
         (),
-        "x.yaml:3: question.worst_over: no axis 'attack'; known are hospitals",
+        "x.yaml:3: question.worst_over: no axis 'attack'; known names: hospitals",
     ),
     (
         HEAD
@@ -171,7 +171,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         (),
         (
             "x.yaml:3: question.of: expected a status for a rate, found 'latency_us', which is a "
-            "number; known are agreement, validity, termination, judgement"
+            "number; known names: agreement, validity, termination, judgement"
         ),
     ),
     (
@@ -182,7 +182,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         HEAD + "question: {kind: threshold, of: agreement}\n",
         (),
-        "x.yaml:1: faulty: missing; a threshold is a number of faulty hospitals: say what each of",
+        "x.yaml:1: faulty: missing; a threshold is a number of faulty hospitals: give their fault",
     ),
     (
         ASKED + "fidelity: full\nverdicts: {good: 90 %}\n",
@@ -216,7 +216,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         SILENT,
         ("faulty.count=[1, 5]",),
-        ("--set faulty.count=[1, 5]: faulty.count: expected at most all 4 hospitals, found 5"),
+        "--set faulty.count=[1, 5]: faulty.count: expected at most all 4 hospitals, found 5",
     ),
     (
         SILENT,
@@ -248,7 +248,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         HEAD + "question: {kind: threshold, of: termination}\nfaulty: {count: all}\n",
         (),
-        "x.yaml:4: faulty.fault: missing; say what each faulty hospital does, such as",
+        "x.yaml:4: faulty.fault: missing; give the fault of each faulty hospital, such as",
     ),
     (
         ASKED + "sweep: {size: {small: {hospitals: 4}, little: {hospitals: 4}}}\n",

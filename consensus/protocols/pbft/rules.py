@@ -88,7 +88,7 @@ def malformed(statement: PbftStatement) -> str | None:
             least = 1
         case NewView(changes=changes):
             if not is_list_of_nodes(changes):
-                return "expected the senders of view changes sorted and once each"
+                return "expected the senders of view changes sorted and without duplicates"
             least = 1
     if statement.view < least:
         return f"expected a view from {least} on, found {statement.view}"

@@ -55,7 +55,7 @@ def _insane_nominate(statement: Nominate) -> str | None:
         if any(len(value) != DIGEST_SIZE for value in values):
             return f"expected values of {DIGEST_SIZE} bytes"
         if any(low >= high for low, high in pairwise(values)):
-            return "expected the nominated values sorted and each once"
+            return "expected the nominated values sorted and without duplicates"
     return None
 
 

@@ -15,7 +15,7 @@ from .formula import Clause
 MODULE: Final = "ortools"
 """What OR-tools is imported as."""
 
-GAIN: Final = "finds small splitting sets where a smallest one has many nodes"
+GAIN: Final = "finds small splitting sets when the smallest one has many nodes"
 """What it brings."""
 
 _SLICE_FIRST: Final = 1.0

@@ -14,7 +14,7 @@ from .formula import Clause
 MODULE: Final = "pysat"
 """What python-sat is imported as."""
 
-GAIN: Final = "settles large networks without symmetry in seconds"
+GAIN: Final = "analyses large networks without symmetry in seconds"
 """What it brings."""
 
 _SLICE: Final = 2000

@@ -93,7 +93,10 @@ def audit(
             raise StoreError(f"{path} is not the directory of a replica")
     subject = subject_of(directory)
     if subject.alone and options.level >= Level.L4:
-        raise StoreError(f"{directory} is one replica: level {options.level.name} asks for the run")
+        raise StoreError(
+            f"{directory} is a single replica; level {options.level.name} needs the directory of "
+            "the run"
+        )
     if report is not None:
         check_report_file(report)
     with progress_bar() as bar:

@@ -76,7 +76,7 @@ def show(
     """Print a scenario or a study, optionally with all defaults."""
     libraries = (STUDIES,) if study else (SCENARIOS, STUDIES)
     shipped = [each / f"{scenario}.yaml" for each in libraries if is_shipped(scenario, each)]
-    notes = [f"{scenario} is a study, too: tclearn show {scenario} --study"] if shipped[1:] else []
+    notes = [f"{scenario} is also a study: tclearn show {scenario} --study"] if shipped[1:] else []
     checked = partial(_checked, scenario, overrides or (), study=study)
     if shipped and not (resolved or overrides):  # needs no check, so pydantic is not loaded
         return Output([Verbatim(shipped[0].read_text("utf-8"))], lambda: checked()[1], notes=notes)
@@ -129,7 +129,7 @@ def examples(
     try:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise StoreError(f"{folder}: cannot be made: {error.strerror}") from None
+        raise StoreError(f"{folder}: cannot be created: {error.strerror}") from None
     write_new(new, "FOLDER")
     return Output(map(str, files))
 

@@ -33,7 +33,7 @@ def classical(
     ] = "classical",
     tamper: Annotated[
         Literal["certificate", "session-key", "batch", "hash", "signature", "model"] | None,
-        typer.Option(help="Tamper with this step in the run itself, not only in a trial."),
+        typer.Option(help="Tamper with this step in the main run, not only in a trial."),
     ] = None,
     certificates: Annotated[
         Path | None, typer.Option(metavar="DIR", help="Write the certificates as PEM files.")

@@ -89,10 +89,14 @@ def mark(
     key: KeyOption,
     keep: Annotated[
         list[str] | None,
-        typer.Option(metavar="COLUMN", help="A column to leave as it is; repeatable."),
+        typer.Option(metavar="COLUMN", help="A column to leave unchanged; repeatable."),
     ] = None,
     learnable: Annotated[
-        bool, typer.Option("--learnable", help="For images: detectable in models trained on them.")
+        bool,
+        typer.Option(
+            "--learnable",
+            help="For images: make the watermark detectable in models trained on them.",
+        ),
     ] = False,
     decimal: DecimalOption = None,
     out: Annotated[Path | None, typer.Option(help="The file of the copy.")] = None,
@@ -113,7 +117,7 @@ def mark(
     write_new({path: marked.content})
     counts = ", ".join(f"{count} of {name}" for name, count in marked.changed.items())
     lines = [
-        f"{path}: marked for {destination}",
+        f"{path}: watermarked for {destination}",
         f"{'images' if is_arrays(file) else 'cells'} changed: {counts}",
     ]
     return Output(lines, {"file": str(path), "for": destination, "changed": dict(marked.changed)})
@@ -130,7 +134,7 @@ def trace(
         list[str], typer.Option("--for", metavar="NAME", help="A recipient; repeatable.")
     ],
     original: Annotated[
-        Path | None, typer.Option(help="The table before it was marked; images need none.")
+        Path | None, typer.Option(help="The table without a watermark; not needed for images.")
     ] = None,
     size: Annotated[
         str | None,
@@ -203,8 +207,8 @@ def check_seal(
     changed = changes(file, seal or seal_of(file), public_key(signer))
     data = {"sound": not changed, "changed": list(changed)}
     if changed:
-        return Output([f"{file} was changed since it was sealed: {in_words(changed)}"], data, 1)
-    return Output([f"{file} is as it was sealed"], data)
+        return Output([f"{file} has changed since it was sealed: {in_words(changed)}"], data, 1)
+    return Output([f"{file} is unchanged since it was sealed"], data)
 
 
 @command(commands, "data unseal scans-sealed.npz --signer 8f3a…")

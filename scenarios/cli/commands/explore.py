@@ -57,7 +57,8 @@ def explore(
         bool, typer.Option("--termination", help="Also report runs without a decision.")
     ] = False,
     no_symmetry: Annotated[
-        bool, typer.Option("--no-symmetry", help="Also try cases that differ in names only.")
+        bool,
+        typer.Option("--no-symmetry", help="Also try cases that differ only in hospital names."),
     ] = False,
     case: Annotated[
         str | None, typer.Option(metavar="ID", help="Run this case only, and print it.")
@@ -84,7 +85,8 @@ def explore(
         bool, typer.Option("--mutations", help="Twins: also change one field of one message.")
     ] = False,
     drop: Annotated[
-        bool, typer.Option("--drop", help="Twins: a partition drops messages, not delays them.")
+        bool,
+        typer.Option("--drop", help="Twins: a partition drops messages instead of delaying them."),
     ] = False,
     free: Annotated[
         bool, typer.Option("--free", help="Twins: every value is justified from the beginning.")
@@ -129,7 +131,7 @@ def explore(
     if case is not None:
         return view.case(case)
     liars, bounds, began = faulty_count(loaded, faulty), None, process_time()
-    with stop_on_signal("stopping; what was covered so far:") as stop, progress_bar() as bar:
+    with stop_on_signal("stopping; covered so far:") as stop, progress_bar() as bar:
         done = Exploration(stop.asked, bar.step)
         try:
             if search is SearchName.GUIDED:
@@ -153,7 +155,7 @@ def explore(
                 run(lockstep, Space(system, bounds), budget, live=termination)
         except OwnCodeError as error:
             if error.case:
-                error.add_note(f"what led there: {view.command(error.case)}")
+                error.add_note(f"to reproduce: {view.command(error.case)}")
             raise
     return view.search(done, liars, bounds, process_time() - began, stop.signal())
 

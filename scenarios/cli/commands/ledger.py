@@ -19,10 +19,12 @@ commands = group(
 
 WhenArgument = Annotated[
     str,
-    typer.Argument(metavar="WHEN", help="A height, '2.5 s', 'round 30', or 'year 3' for its end."),
+    typer.Argument(
+        metavar="WHEN", help="A height, '2.5 s', 'round 30', or 'year 3' (the end of that year)."
+    ),
 ]
 ReplicaOption = Annotated[
-    str | None, typer.Option(help="Which replica; by default the longest that a quorum has signed.")
+    str | None, typer.Option(help="The replica; by default the longest that a quorum has signed.")
 ]
 
 
@@ -107,7 +109,7 @@ def export(
     directory: RunArgument,
     replica: ReplicaOption = None,
     as_csv: Annotated[
-        bool, typer.Option("--csv", help="A table of the history instead of JSON lines.")
+        bool, typer.Option("--csv", help="Write the history as a table instead of JSON lines.")
     ] = False,
     out: Annotated[Path | None, typer.Option(help="A new file; by default stdout.")] = None,
 ) -> Output:
@@ -127,7 +129,9 @@ def export(
 @command(commands, "ledger diff RUN/ledger/hospital-1 RUN/ledger/hospital-3")
 def diff(
     first: Annotated[Path, typer.Argument(metavar="A", help="A run, or the folder of a replica.")],
-    second: Annotated[Path, typer.Argument(metavar="B", help="Another one.")],
+    second: Annotated[
+        Path, typer.Argument(metavar="B", help="The run or replica to compare with.")
+    ],
 ) -> Output:
     """Show where two replicas diverge; for two runs, compare replicas of the same name.
 
@@ -141,7 +145,7 @@ def diff(
     pairs = [parting(*pair) for pair in common_replicas(subject_of(first), subject_of(second))]
     if not pairs:
         raise StoreError(
-            f"{first} and {second} have no replica of one name; give the folders of two replicas"
+            f"{first} and {second} have no replica name in common; give the folders of two replicas"
         )
     diverge = any(each.height is not None for each in pairs)
     status = 1 if diverge else 0 if all(each.compared for each in pairs) else 3
@@ -154,7 +158,7 @@ def prove(
     directory: RunArgument,
     height: Annotated[int, typer.Argument(min=0, help="The height of the block.")],
     replica: ReplicaOption = None,
-    out: Annotated[Path | None, typer.Option(help="Where to put the proof.")] = None,
+    out: Annotated[Path | None, typer.Option(help="The output file.")] = None,
 ) -> Output:
     """Write a block and the proof of its inclusion in a replica's log."""
     from tclearn.ledger.errors import StoreError
@@ -170,7 +174,7 @@ def prove(
     path = out or Path(f"{folder.name}-{height}.tlog-proof")
     record = path.with_suffix(".record")
     if path == record:
-        raise StoreError(f"{path} is the name of the proof's record file; give another --out")
+        raise StoreError(f"{path} is reserved for the proof's block file; give another --out")
     write_new({path: format_proof(proof_file(included, note)), record: payload})
     signers = len(note.cosignatures)
     data = {

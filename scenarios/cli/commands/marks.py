@@ -34,7 +34,8 @@ def export_model(
     height: Annotated[
         int | None,
         typer.Option(
-            metavar="N", help="The model accepted up to this height; by default the last."
+            metavar="N",
+            help="The last model accepted up to this height; by default the final model.",
         ),
     ] = None,
     out: Annotated[Path | None, typer.Option(help="The file; by default named after RUN.")] = None,
@@ -59,13 +60,13 @@ def export_model(
     }
     facts = [("model", f"{path}: accepted at height {export.height}")]
     if onnx:
-        takes = "patients as measured" if export.preprocessing else "preprocessed features only"
+        takes = "raw measurements" if export.preprocessing else "preprocessed features only"
         facts.append(("onnx", f"{data['onnx']}: takes {takes}"))
     facts += input_facts(export.preprocessing)
     facts.append(("card", f"{card_of(path)}: signed by {export.signer}"))
     if export.registration is not None:
         facts += [
-            ("mark", f"of {member}, number {export.registration} of the register; if it leaks:"),
+            ("mark", f"for {member}, entry {export.registration} of the register; if it leaks:"),
             ("", f"tclearn watermark trace FILE --run {shell_word(str(run))}"),
         ]
     return Output([Facts(facts)], data)
@@ -91,7 +92,9 @@ def check_model(model: ModelArgument, genesis: GenesisOption) -> Output:
     try:
         card = verified_card(model, start(block, core_hash(block.core)))
     except CardError as error:
-        return Output([(bad("not sound"), f": {error}")], {"sound": False, "reason": str(error)}, 1)
+        return Output(
+            [(bad("not authentic"), f": {error}")], {"sound": False, "reason": str(error)}, 1
+        )
     copy = "" if card.member is None else f", the copy for {card.member}"
     claim = f"{model} is the model accepted at height {card.height}{copy}; signed by {card.signer}"
     return Output([(good("sound"), f": {claim}")], {"sound": True} | asdict(card))
@@ -107,7 +110,7 @@ def embed(
     owner: Annotated[str, typer.Option(metavar="MEMBER", help="The owner of the watermark.")],
     key: Annotated[Path, typer.Option(help="The secret key; generated if the file is missing.")],
     bits: BitsOption = 256,
-    out: Annotated[Path | None, typer.Option(help="The file of the marked model.")] = None,
+    out: Annotated[Path | None, typer.Option(help="The file of the watermarked model.")] = None,
 ) -> Output:
     """Embed an owner's watermark in an exported model, and register it with the run."""
     from ...marks.models import embed_mark
@@ -115,9 +118,9 @@ def embed(
     path = out or model.with_name(f"{model.stem}-{owner}{model.suffix}")
     number = embed_mark(model, path, run=run, owner=owner, key=key, bits=bits).number
     facts = [
-        ("model", f"{path}: carries {bits} bits of {owner}"),
-        ("key", f"{key}: keep it secret; it is the proof"),
-        ("mark", f"number {number} of the register"),
+        ("model", f"{path}: contains a {bits}-bit watermark of {owner}"),
+        ("key", f"{key}: keep it secret; it proves ownership"),
+        ("mark", f"entry {number} of the register"),
     ]
     data = {"model": str(path), "owner": owner, "bits": bits, "registration": number}
     return Output([Facts(facts)], data)
@@ -129,7 +132,7 @@ def embed(
 )
 def extract(
     model: ModelArgument,
-    key: Annotated[list[Path], typer.Option(help="The secret key of a mark; repeatable.")],
+    key: Annotated[list[Path], typer.Option(help="The secret key of a watermark; repeatable.")],
     bits: BitsOption = 256,
     run: Annotated[
         Path | None, typer.Option(metavar="RUN", help="The run whose register settles claims.")
@@ -158,7 +161,7 @@ def extract(
     ]
     parts: list[Part] = [Table(("key", "mark", "wrong bits", "p-value", "registered"), rows)]
     if claim is not None:
-        parts += ["", f"the earliest registration is that of {claim.name}: its claim stands"]
+        parts += ["", f"{claim.name} registered first, so its claim prevails"]
     data = {"marks": list(map(asdict, marks)), "owner": None if claim is None else claim.name}
     return Output(parts, data, 0 if any(each.found for each in marks) else 1)
 

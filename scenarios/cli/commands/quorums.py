@@ -29,9 +29,7 @@ commands = group(
 
 LimitOption = Annotated[
     str,
-    typer.Option(
-        metavar="TIME", help="The time limit for all questions together: 500ms, 10s, 2min."
-    ),
+    typer.Option(metavar="TIME", help="The total time limit: 500ms, 10s, 2min."),
 ]
 
 
@@ -60,7 +58,7 @@ def quorums_of(
     ] = None,
     only: Annotated[
         Literal["intersection", "quorum", "halt", "split"] | None,
-        typer.Option(help="Answer this question alone; it decides the exit status."),
+        typer.Option(help="Answer only this question; it determines the exit status."),
     ] = None,
     chance: Annotated[
         str | None,
@@ -94,7 +92,7 @@ def quorums_of(
 
     if only is not None and (merge_by or html or chance or scenario):
         raise TrustError(
-            "--only asks one question; leave out --merge-by, --html, --chance and --scenario"
+            "--only asks one question; omit --merge-by, --html, --chance and --scenario"
         )
     probability = None if chance is None else inputs.probability(chance)
     limit_us = inputs.time_limit_us(limit)
@@ -128,7 +126,9 @@ def quorums_suggest(
     ] = None,
     organisations: Annotated[
         str | None,
-        typer.Option(metavar="N,N…", help="Instead: the number of hospitals of each organisation."),
+        typer.Option(
+            metavar="N,N…", help="Instead of FILE: the number of hospitals in each organisation."
+        ),
     ] = None,
     survive: Annotated[
         int, typer.Option(min=0, help="Crashed hospitals to tolerate without a halt.")

@@ -66,7 +66,7 @@ def report(
     from ...views.report import kind_of, page_of, report_output
 
     if form is not None and figures is None:
-        raise ReportError("--format says how figures are written; give --figures DIR with it")
+        raise ReportError("--format requires --figures DIR")
     kind, file = kind_of(directory), out or beside(directory, ".report.html")
     check_page(file)
     drawn: Sequence[Path] = ()
@@ -143,9 +143,7 @@ def replay(
     ] = None,
     node: Annotated[
         str | None,
-        typer.Option(
-            metavar="HOSPITAL", help="Show the knowledge and the decisions of this hospital."
-        ),
+        typer.Option(metavar="HOSPITAL", help="Show what this hospital received and decided."),
     ] = None,
     data: DataOption = None,
 ) -> Output:
@@ -200,7 +198,8 @@ def sees(
         list[str] | None,
         typer.Option(
             metavar="ALGORITHM=YEAR",
-            help="When x25519, ml-kem-768 or bfv-8192 is broken, or never; repeatable.",
+            help="The year in which x25519, ml-kem-768 or bfv-8192 is broken, or never; "
+            "repeatable.",
         ),
     ] = None,
     patients: Annotated[

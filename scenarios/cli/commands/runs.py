@@ -151,7 +151,7 @@ def screen(
 ) -> Output:
     """Screen patients with encrypted records and model, and compare with plaintext results."""
     if directory is not None and (cohort is not None or join is not None):
-        raise ScenarioError("a RUN has its own cohort and model; leave out --cohort and --join")
+        raise ScenarioError("a RUN has its own cohort and model; omit --cohort and --join")
     from ...runs.screening import KINDS, screen_run, train_and_screen
     from ...views.screen import screening_output
 

@@ -166,9 +166,9 @@ def calibrate(
         rates = measure.calibrate(loaded, runs, count, partial(bar.step, "running"), stop.asked)
     if rates is None:
         return Output(status=128 + (stop.signal() or 0), notes=["interrupted; nothing was written"])
-    use = "keep it     with --out FILE, for the key `calibration` of a study"
+    use = "to save     use --out FILE, for the key `calibration` of a study"
     if out is not None:
-        use = f"kept        {out}; in a study:  calibration: {out}"
+        use = f"saved       {out}; in a study:  calibration: {out}"
         try:
             write_new({out: to_yaml(rates).encode()}, parents=True)
         except StoreError as error:  # the measurement may have taken an hour: print it anyway

@@ -117,7 +117,7 @@ def _check_signal(section: PrivacySection, found: Privacy, parameters: int, coho
     fewest = min(len(each.train if by_row else _row_counts(each.train)) for each in cohort.shares)
     if found.noise * math.sqrt(parameters * steps) > found.sampling * fewest * steps:
         needed = f"epsilon {section.epsilon:g} needs noise {found.noise:.3g} times the clip"
-        why = f"which drowns the gradients of {plural(fewest, 'row' if by_row else 'patient')}"
+        why = f"which overwhelms the gradients of {plural(fewest, 'row' if by_row else 'patient')}"
         raise MisfitError(("privacy", "epsilon"), f"{needed}, {why}; raise it, or merge hospitals")
 
 

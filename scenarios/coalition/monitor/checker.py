@@ -56,7 +56,7 @@ _HELD: Mapping[Invariant, str] = {
     Invariant.VALIDITY: "every outcome is supported by an honest hospital's validation",
     Invariant.CHAIN: "every honest replica is one unbroken chain",
     Invariant.CONTAINMENT: "no poisoned update is part of an accepted model",
-    Invariant.ACCOUNTABILITY: "no evidence convicts an honest hospital",
+    Invariant.ACCOUNTABILITY: "no evidence incriminates an honest hospital",
 }
 
 
@@ -188,7 +188,7 @@ class InvariantChecker:
         findings[Invariant.TERMINATION] = self._termination(why if still_running else None)
         if self.convicted and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
             names = ", ".join(sorted(self.convicted, key=natural))
-            reason = f"evidence convicts {names}, and no honest hospital"
+            reason = f"evidence proves {names} faulty, and no honest hospital"
             findings[Invariant.ACCOUNTABILITY] = Finding(Status.HELD, reason)
         if self._grows and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
             reason = findings[Invariant.ACCOUNTABILITY].reason + self._of_growing()
@@ -204,7 +204,7 @@ class InvariantChecker:
     def _termination(self, why: str | None) -> Finding:
         late = sorted(each for each in self._correct if not self._chains[each].ended)
         if not late:
-            return Finding(Status.HELD, "every correct hospital reached the end record")
+            return Finding(Status.HELD, "every correct hospital reached the end block")
         first = late[0]
         where = f"{first} stopped at height {self._chains[first].height}"
         others = f", and {len(late) - 1} more" if len(late) > 1 else ""
@@ -237,7 +237,7 @@ class InvariantChecker:
         self.convicted.update(conviction.culprits)
         innocent = sorted(set(conviction.culprits) & {hospital_of(each) for each in self._honest})
         if innocent:
-            reason = f"evidence convicts {', '.join(innocent)}, who followed the protocol"
+            reason = f"evidence incriminates {', '.join(innocent)}, which followed the protocol"
             self._violate(Invariant.ACCOUNTABILITY, reason, time_us)
         return conviction
 
@@ -298,7 +298,7 @@ class InvariantChecker:
         if any(is_v_blocking(trusted[each], refusers) for each in judges):
             return None
         names = ", ".join(sorted(refusers, key=natural)) or "nobody"
-        return f"{where}, which too few blameless hospitals refused: {names}"
+        return f"{where}, which too few honest hospitals refused: {names}"
 
     def _check_chain(self, instance: str, block: Block, time_us: int) -> None:
         try:

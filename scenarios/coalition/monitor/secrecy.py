@@ -153,7 +153,7 @@ class SecrecyChecker:
             lost.setdefault(", ".join(sorted(self._unopened[slot])), []).append(str(slot))
         for why, slots in lost.items():
             which = "that of slot" if len(slots) == 1 else "those of slots"
-            yield f"{which} {', '.join(slots)} did not open: {why}"
+            yield f"{which} {', '.join(slots)} could not be recovered: {why}"
 
     @property
     def _who(self) -> str:
@@ -168,11 +168,11 @@ class SecrecyChecker:
         ]
         alone = next((group[0] for group in groups if len(group) == 1), None)
         if alone is not None:
-            reason = f"all masks of {alone}'s update of slot {slot} are open to {self._who}"
+            reason = f"all masks of {alone}'s update of slot {slot} are exposed to {self._who}"
             self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
         elif len(groups) > 1:
             names = " and ".join(groups[0])
-            reason = f"the sum of {names} alone, of slot {slot}, is open to {self._who}"
+            reason = f"the sum of {names} alone, of slot {slot}, is exposed to {self._who}"
             self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
 
     def _groups(self, slot: int) -> Iterator[list[NodeId]]:
@@ -199,7 +199,7 @@ class SecrecyChecker:
         sums = np.array([[each in one for each in honest] for one in opened], float)
         for node, alone in zip(honest, np.eye(len(honest)), strict=True):
             if np.linalg.matrix_rank(np.vstack((sums, alone))) == np.linalg.matrix_rank(sums):
-                reason = f"the sums that were opened of one slot give the update of {node}"
+                reason = f"the recovered sums of one slot reveal the update of {node}"
                 self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
 
     def _check_total(self, body: ModelCandidate, time_us: int) -> None:
@@ -215,7 +215,7 @@ class SecrecyChecker:
             del self._trained[entry]
         if not np.array_equal(found, np.sum(integers, axis=0)):
             names = ", ".join(entry.author for entry in body.updates)
-            reason = f"a sum was accepted that is not that of what {names} trained"
+            reason = f"an accepted sum differs from the sum of the updates that {names} trained"
             self._violate(Invariant.OPENING, reason, time_us)
 
     def _violate(self, invariant: Invariant, reason: str, time_us: int) -> None:

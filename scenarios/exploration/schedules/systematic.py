@@ -98,11 +98,13 @@ class SystematicSearch:
         check_small(system)
         if system.protocol not in STEPS:
             known = ", ".join(STEPS)
-            raise ExplorationError(f"--search systematic knows {known}; use '--search guided'")
+            raise ExplorationError(f"--search systematic supports {known}; use '--search guided'")
         if not 1 <= views <= ROUND_MAX:
             raise ExplorationError(f"--views: expected 1 to {ROUND_MAX}, found {views}")
         if faulty >= len(system.hospitals):
-            raise ExplorationError(f"--faulty: expected an honest hospital, found {faulty} liars")
+            raise ExplorationError(
+                f"--faulty: expected an honest hospital, found {faulty} Byzantine hospitals"
+            )
         self.testbed = testbed
         self._symmetry = symmetry
         self._views = views

@@ -74,7 +74,7 @@ def trace(testbed: Testbed, schedule: Schedule) -> CaseTrace:
     try:
         run.play(replace(schedule, heals=False))
         if schedule.heals and run.violation is None:
-            narrator.lines.append("the network heals; Byzantine hospitals fall silent")
+            narrator.lines.append("the network heals; Byzantine hospitals stop responding")
             run.heal()
     except OwnCodeError as error:
         for line in narrator.lines:

@@ -163,7 +163,7 @@ def _relations(case: Case, count: int, *, led: bool) -> list[tuple[str, str]]:
     broken: list[tuple[str, str]] = []
     instances = count + len(case.twins)
     if led != (case.leader is not None) or (case.leader or 0) >= count:
-        leaders = f"a leader from l1 to l{count}" if led else "l0: nobody leads"
+        leaders = f"a leader from l1 to l{count}" if led else "l0 (no leader)"
         broken.append((leaders, f"l{0 if case.leader is None else case.leader + 1}"))
     if list(case.twins) != sorted(set(case.twins) & set(range(count))):
         found = ",".join(str(twin + 1) for twin in case.twins)
@@ -171,9 +171,9 @@ def _relations(case: Case, count: int, *, led: bool) -> list[tuple[str, str]]:
     if len(case.values) != instances:
         broken.append((f"{instances} values", str(len(case.values))))
     if len(case.cuts) > CUTS_MAX:
-        broken.append((f"at most {CUTS_MAX} cuts", str(len(case.cuts))))
+        broken.append((f"at most {CUTS_MAX} partitions", str(len(case.cuts))))
     broken.extend(
-        (f"{instances} sides in cut {number}", str(len(cut)))
+        (f"{instances} sides in partition {number}", str(len(cut)))
         for number, cut in enumerate(case.cuts, 1)
         if cut and len(cut) != instances
     )
@@ -181,7 +181,7 @@ def _relations(case: Case, count: int, *, led: bool) -> list[tuple[str, str]]:
         broken.append((f"the same case as {canonical(case)}", "another spelling"))
     shortest, longest = sorted((case.span, case.span if case.last is None else case.last))
     if not 1 <= shortest <= longest <= SPAN_MAX:
-        broken.append((f"cuts of 1 to {SPAN_MAX} rounds", f"{shortest} to {longest}"))
+        broken.append((f"partitions of 1 to {SPAN_MAX} rounds", f"{shortest} to {longest}"))
     if (mutation := case.mutation) is not None and not broken:
         liars = {*case.twins, *range(count, instances)}
         receiver = mutation.receiver

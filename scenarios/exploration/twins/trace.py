@@ -70,7 +70,7 @@ def _round(played: Round, before: Configuration, name: Namer) -> list[str]:
         ]
         heading += " | ".join(sides)
     else:
-        heading += "the network is whole"
+        heading += "the network is connected"
     lines = [heading]
     may: dict[str, list[str]] = {}
     for instance, justified in zip(names, faults.spread, strict=False):
@@ -88,10 +88,10 @@ def _happened(played: Round, before: Configuration | None, name: Namer) -> list[
         if step is None:
             continue
         for timer in step.rung:
-            acts.setdefault(f"the {timer} timer runs out at", []).append(names[index])
+            acts.setdefault(f"the {timer} timer expires at", []).append(names[index])
         for said in step.sent:
             words = in_words(said.statement, name)
-            acts.setdefault(f"'{words}' is said by", []).append(names[index])
+            acts.setdefault(f"'{words}' is sent by", []).append(names[index])
         earlier = None if before is None else before.states[index].decided
         if step.state.decided is not None and earlier is None:
             acts.setdefault(f"{name(step.state.decided)} is decided by", []).append(names[index])
@@ -108,7 +108,7 @@ def _lie(played: Round, name: Namer) -> str:
     mutation = played.faults.mutation
     step = None if mutation is None else played.steps[mutation.sender]
     if mutation is None or step is None:
-        return "it says nothing in this round"
+        return "it sends nothing in this round"
     for receiver, waiting in enumerate(played.after.mail):
         if mutation.receiver not in (None, receiver):
             continue

@@ -55,7 +55,7 @@ CONDITIONS: Final[Mapping[Condition, tuple[Callable[[FaultContext], bool], str]]
     ),
     "plaintext updates": (
         lambda run: not run.secure_aggregation,
-        "single updates, which secure aggregation hides",
+        "individual updates, which secure aggregation hides",
     ),
 }
 """What a fault may require of its scenario: the test, and its description in an error message."""
@@ -149,7 +149,7 @@ class BaseFault(Section):
 
     def conflict(self, other: "BaseFault", index: int) -> str | None:
         """Say why the hospital cannot also have an earlier fault of the same kind, if it cannot."""
-        return f"has a {self.kind} already" if self.once else None
+        return f"already has a {self.kind}" if self.once else None
 
     def overlaps(self, other: "BaseFault") -> bool:
         """Whether two faults are active in a common round."""

@@ -160,7 +160,7 @@ class Slices(BaseFault):
         yield from distinct_names("validators", self.validators, run.hospitals)
         yield from distinct_names("to", self.to, run.hospitals)
         if self.threshold > (entries := max(1, len(self.validators))):
-            wanted = f"expected a threshold from 1 to {entries}, its entries"
+            wanted = f"expected a threshold from 1 to {entries} (its number of entries)"
             yield ("threshold",), f"{wanted}, found {self.threshold}"
 
 
@@ -335,7 +335,13 @@ class Split(BaseFault):
     def check(self, run: FaultContext) -> Iterator[Break]:
         yield from distinct_names("hospitals", self.hospitals or (), run.hospitals)
         if self.hospitals is not None and self.faulty is not None:
-            yield ("faulty",), "'hospitals' says who lies; remove one of the two"
+            yield (
+                ("faulty",),
+                "'hospitals' already selects the Byzantine hospitals; remove one of the two",
+            )
         others = (each for each in run.faults if each is not self)
         if any(isinstance(each, Split | Twin | Partition) for each in others):
-            yield (), "a split makes the twins and the partition itself; remove it or the others"
+            yield (
+                (),
+                "a split creates its own twins and partition; remove the split or the other faults",
+            )

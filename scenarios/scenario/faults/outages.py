@@ -70,9 +70,9 @@ class Partition(BaseFault):
         timed = self.heal_us is not None or self.start_us > 0
         if self.from_round is None:
             if self.until_round is not None:
-                yield ("from_round",), "missing; say in which round the partition starts"
+                yield ("from_round",), "missing; give the round in which the partition starts"
             elif "heal_us" not in self.model_fields_set:
-                yield ("heal",), "missing; say when the partition heals, or never"
+                yield ("heal",), "missing; give the time at which the partition heals, or never"
         elif timed:
             key = "start" if self.heal_us is None else "heal"
             yield (key,), "a partition lasts for a time or for rounds, not both; remove one"

@@ -20,7 +20,7 @@ def choose(
     if scheduler is not None and name != "dask":
         raise StudyError(f"--scheduler: requires --engine dask, found --engine {name}")
     if scheduler is not None and workers is not None:
-        raise StudyError("--workers: a scheduler has workers of its own; leave it out")
+        raise StudyError("--workers: a scheduler has workers of its own; omit it")
     count = workers or usable_cpus()
     match name:
         case "local":
