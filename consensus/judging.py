@@ -20,6 +20,7 @@ Source: Macq 2021, figure 1; Mazières 2015, section 4.
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from typing import get_args
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -55,6 +56,7 @@ FACES_MAX = 8
 """How many contradicting proposals, and verdicts of one node, are counted; a correct node says one
 of each. A verdict on what somebody else judged alike is always counted."""
 
+_JUDGING = frozenset(get_args(Judging))
 _Judgement = tuple[Digest, bool]
 """A candidate, and whether it is accepted."""
 
@@ -111,11 +113,8 @@ class JudgingNode:
             ProtocolError: When the shell opens a slot out of turn or speaks before any is open.
         """
         slot = self._open
-        if type(event) is Receive and slot is not None:  # nearly all of them
-            for counted in slot.verdicts.get(event.sender, ()):
-                if counted is event.statement and event.sender != self._node:
-                    return ()  # a shortcut: after the deadline, all nodes relay all verdicts
-            return self._receive(slot, event)
+        if type(event) is Receive and slot is not None and type(event.statement) not in _JUDGING:
+            return self._agreement.step(event)  # nearly all inputs
         if isinstance(event, Begin):
             return self._begin(event)
         if isinstance(event, Learn):
@@ -134,7 +133,11 @@ class JudgingNode:
             case TimerExpired():
                 return self._expired(slot, event)
             case Justified():
-                return self._agreement.step(event)
+                return self.justify(event)
+
+    def justify(self, event: Justified) -> tuple[Output, ...]:
+        """Tell the agreement that a value may be decided."""
+        return self._agreement.step(event)
 
     def _begin(self, event: Begin) -> tuple[Output, ...]:
         if self._open is not None and event.slot <= self._open.slot:
@@ -258,7 +261,7 @@ class JudgingNode:
         slot.justified.update(new)
         outputs = [*self._show(slot)] if slot.too_late else []
         for value in new:
-            outputs.extend(self._agreement.step(Justified(slot.slot, value)))
+            outputs.extend(self.justify(Justified(slot.slot, value)))
         return tuple(outputs)
 
     def _newly_justified(self, slot: _Slot) -> Iterator[Digest]:

@@ -71,7 +71,7 @@ def _run(trial: Trial, hear: Hear | None) -> TrialOutcome:
     clock = Clock()
     quiet = [False]
 
-    def time_up(_first: None, _second: None) -> None:
+    def time_up() -> None:
         quiet[0] = clock.quiet
         clock.stop()
 
@@ -139,7 +139,7 @@ def _adversary(
         checker.wait_for(awaited_instances(correct, counted_sets(trial)), correct)
 
     found = OwnAdversary(*plan.adversary, trust, trial.seed, clock, changed)
-    clock.call(0, lambda _, __: found.start())
+    clock.call(0, found.start)
     return found
 
 
@@ -154,7 +154,7 @@ def _hosts_of(
 
     patience_us = trial.waits.rebroadcast_us
     context = RunContext(clock, network, decided, hear, patience_us, plan.loses_messages)
-    shared = TrialContext(trial, plan, clock, checker)
+    shared = TrialContext(trial, plan, clock, checker, traced=hear is not None)
     hosts: list[tuple[Host, Digests]] = []
     for config in plan.configs:
         payload = Digests(config.instance, shared)

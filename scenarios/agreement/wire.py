@@ -1,9 +1,10 @@
 """The messages of a trial, with their sizes on the wire."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 
 from tclearn.consensus.messages import Receive
+from tclearn.consensus.quorums.masks import Trust
 from tclearn.consensus.statements import Statement, signing_fields
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.digest import digest as digest_of
@@ -15,6 +16,9 @@ CHAIN_ID = digest_of("tclearn/trial/v1", ["chain"])
 
 Signed = tuple[NodeId, Statement]
 """A statement and who said it; a trial makes no signatures, and nobody forges any."""
+
+_KEPT_MAX = 10_000
+"""Statements that a `Catalogue` holds."""
 
 
 @dataclass(slots=True)
@@ -29,6 +33,8 @@ class Parcel:
     """Bytes on the wire."""
     waiting: bool
     """Whether its sender waits for the decision of the slot."""
+    relayed: int = 0
+    """The bits of all events but the last, if they are verdicts and proposals: see `relays`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,8 +85,38 @@ def statement_bytes(signed: Signed, quorum_set: Digest, signature_bytes: int) ->
     return len(encode(fields)) + signature_bytes
 
 
-def receipts(
-    node: NodeId, statement: Statement, supporting: Sequence[Signed]
-) -> tuple[Receive, ...]:
-    """What a receiver gives its node."""
-    return (*(Receive(*each) for each in supporting), Receive(node, statement))
+class Catalogue:
+    """The statements of a coalition with their sizes; replications mostly repeat the same ones.
+
+    Equal statements become one object, which tallies and the checker recognise by its identity.
+    """
+
+    def __init__(self, trust: Trust, signature_bytes: int) -> None:
+        self._trust = trust
+        self._signature_bytes = signature_bytes
+        self._statements: dict[Statement, Statement] = {}
+        self._sizes: dict[tuple[int, Statement], int] = {}
+        self._entries: dict[Signed, tuple[Receive, int]] = {}
+
+    def entry(self, signed: Signed) -> tuple[Receive, int]:
+        """The input that a signed statement is for its receivers, and its bytes on the wire."""
+        return self._entries.get(signed) or self._enter(*signed)
+
+    def _enter(self, node: NodeId, statement: Statement) -> tuple[Receive, int]:
+        if len(self._entries) >= _KEPT_MAX:
+            for table in (self._statements, self._sizes, self._entries):
+                table.clear()
+        statement = self._statements.setdefault(statement, statement)
+        size = self._sizes.get((len(node), statement))  # a signer counts by its name's length alone
+        if size is None:
+            quorum_set = self._trust.digests[node]
+            size = statement_bytes((node, statement), quorum_set, self._signature_bytes)
+            self._sizes[len(node), statement] = size
+        found = self._entries[node, statement] = Receive(node, statement), size
+        return found
+
+
+@lru_cache(maxsize=2)
+def catalogue_of(trust: Trust, signature_bytes: int) -> Catalogue:
+    """The catalogue that the replications of one coalition share."""
+    return Catalogue(trust, signature_bytes)

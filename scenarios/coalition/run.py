@@ -191,7 +191,7 @@ class _Simulation:
             adversary = OwnAdversary(*self._plan.adversary, trust, seed, self._clock, self._held)
             for host, _ in self._hosts:
                 adversary.join(host)
-            self._clock.call(0, lambda _, __: adversary.start())
+            self._clock.call(0, adversary.start)
         if resumed:
             judge_again(self._hosts, self._monitor.checker, self._monitor.recorder)
         for host, _ in self._hosts:

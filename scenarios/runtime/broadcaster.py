@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from itertools import groupby
+from operator import itemgetter
 
 from tclearn.consensus.statements import Statement, kind_of
 from tclearn.crypto.keys.identity import NodeId
@@ -109,30 +110,24 @@ class Broadcaster:
         message = self._payload.wrap(statement, supporting, again=again)
         if message is None:
             return
-        values = self._payload.values()
+        outgoing = interposer.outgoing_to(self.peers, statement, self._payload.values())
         made: dict[Statement, Message | None] = {statement: message}
-        last, told = statement, made[statement]
-        sent: list[tuple[str, Message]] = []
-        for peer in self.peers:
-            said = interposer.outgoing(peer, statement, values)
+        sent: list[tuple[tuple[str, ...], Message]] = []
+        for said, neighbours in groupby(zip(self.peers, outgoing, strict=True), itemgetter(1)):
             if said is None:
                 continue
-            if said is not last:  # most hear what the one before them hears
-                if said not in made:
-                    made[said] = self._payload.lie(said, supporting, again=again)
-                last, told = said, made[said]
-            if told is not None:
-                sent.append((peer, told))
+            if said not in made:
+                made[said] = self._payload.lie(said, supporting, again=again)
+            if (told := made[said]) is not None:
+                sent.append((tuple(map(itemgetter(0), neighbours)), told))
         if self._context.hear is not None:
             self._note(statement, message)
         cost = NO_COST if again else self._payload.signing
         self._processor.after(cost, self._send_each, sent)
 
-    def _send_each(self, sent: Sequence[tuple[str, Message]]) -> None:
-        """Send each peer its message: at once to those who stand together and are told the same."""
-        for _, alike in groupby(sent, lambda one: id(one[1])):
-            peers, messages = zip(*alike, strict=True)
-            self.post(peers, messages[0])
+    def _send_each(self, sent: Sequence[tuple[tuple[str, ...], Message]]) -> None:
+        for receivers, message in sent:
+            self.post(receivers, message)
 
     def _note(self, statement: Statement, message: Message) -> None:
         if self._context.hear is not None:

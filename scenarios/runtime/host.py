@@ -71,7 +71,7 @@ class Host:
         self._driver = NodeDriver(config, context, payload, make_node, *parts, self._resume)
         self._sync = Synchroniser(self.node, payload, self._inbox, *parts, context)
         direct = not payload.verifies and context.hear is None
-        context.network.connect(config.instance, self._hear if direct else self.receive)
+        context.network.connect(config.instance, self._deliver if direct else self.receive)
 
     # From outside
 
@@ -82,7 +82,7 @@ class Host:
 
     def join(self) -> None:
         """Let the host `start` at this time, and stop and run again when it is to."""
-        self._context.clock.call(0, _act, self.start)
+        self._context.clock.call(0, self.start)
         self._schedule()
 
     def begin_again(self) -> None:
@@ -92,13 +92,13 @@ class Host:
         if self._config.is_down(self._context.clock.now_us):
             self.halt()
         else:
-            self._context.clock.call(0, _act, self.recover)
+            self._context.clock.call(0, self.recover)
 
     def _schedule(self) -> None:
         """Have it stop and run again when it is to, as far as that is still to come."""
         clock = self._context.clock
         for time_us, runs in self._config.turns(clock.now_us):
-            clock.call(time_us - clock.now_us, _act, self.recover if runs else self.crash)
+            clock.call(time_us - clock.now_us, self.recover if runs else self.crash)
 
     def start(self) -> None:
         """Open the first slot."""
@@ -122,31 +122,14 @@ class Host:
         self._broadcaster.dictate(statement, receivers)
 
     def receive(self, sender: str, message: Message) -> None:
-        """Take a message in once it is checked."""
-        self.event_count += 1
+        """Trace the arrival of a message, and deliver it after the time for verifying it."""
         if self.processor.down:
+            self.event_count += 1
             return
         hear = self._context.hear
         if hear is not None and (words := self.payload.describe(message)) is not None:
             hear(self._context.clock.now_us, "deliver", self.instance, {"from": sender, **words})
-        cost = self.payload.effort(message)
-        self.processor.after(cost, self._take_and_settle, sender, message)
-
-    def _hear(self, sender: str, message: Message) -> None:
-        """Take a message in at once: the short way of `receive` where nothing is verified."""
-        self.event_count += 1
-        driver = self._driver
-        if message.slot == driver.slot and driver.open:
-            step = driver.step
-            for effect in self._handle(sender, message):
-                if type(effect) is not Receive:
-                    self._carry((effect,))
-                elif outputs := step(effect):
-                    driver.carry_out(outputs)
-            if driver.decided is not None:
-                self._settle()
-        elif not self.processor.down:
-            self._take_and_settle(sender, message)
+        self.processor.after(self.payload.effort(message), self._deliver, sender, message)
 
     def crash(self) -> None:
         """Stop."""
@@ -222,9 +205,20 @@ class Host:
 
     # Messages
 
-    def _take_and_settle(self, sender: str, message: Message) -> None:
-        self._take(sender, message)
-        self._settle()
+    def _deliver(self, sender: str, message: Message) -> None:
+        """Handle a message; the network calls this directly if nothing is verified or traced."""
+        self.event_count += 1
+        driver = self._driver
+        if message.slot == driver.slot and driver.open:  # nearly all messages
+            for effect in self._handle(sender, message):
+                if type(effect) is not Receive:
+                    self._carry((effect,))
+                elif outputs := driver.step(effect):
+                    driver.carry_out(outputs)
+        elif not self.processor.down:
+            self._take(sender, message)
+        if driver.decided is not None:
+            self._settle()
 
     def _take(self, sender: str, message: Message) -> None:
         slot, driver = message.slot, self._driver
@@ -247,8 +241,6 @@ class Host:
     def _carry(self, effects: Effects) -> None:
         for effect in effects:
             match effect:
-                case Receive():  # by far the most frequent
-                    self._driver.carry_out(self._driver.step(effect))
                 case Post(receivers=receivers, message=message, cost=cost):
                     if not self._broadcaster.mute(message.slot or self._driver.slot):
                         self.processor.after(cost, self._broadcaster.post, receivers, message)
@@ -289,7 +281,3 @@ class Host:
         elif driver.open:
             self._sync.look(driver.slot, decided=driver.decided is not None)
         self._settle()
-
-
-def _act(act: Callable[[], None], _: None) -> None:
-    act()

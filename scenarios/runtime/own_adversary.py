@@ -198,5 +198,5 @@ class OwnAdversary:
             self._held.remove(hospital)
         self._changed(hospital, slot, held)
 
-    def _wake(self, name: str, _: None) -> None:
+    def _wake(self, name: str) -> None:
         self._tell(Woken(self._clock.now_us, name))

@@ -22,6 +22,7 @@ from tclearn.consensus.protocols.scp.leaders import (
     Electorate,
     Tag,
     draw,
+    electorate_of,
     weight,
     without,
 )
@@ -97,9 +98,10 @@ def test_strangers_share_the_weight_but_never_lead() -> None:
 
 
 def test_who_is_excluded_is_drawn_by_nobody_else() -> None:
-    everybody = Electorate.of(NODES[0], trust_in(two_thirds_of(NODES)))
+    trust = trust_in(two_thirds_of(NODES))
     for kept in (NODES[2:], NODES[:4]):
-        drawn = [everybody.among(kept).leaders(slot, PREVIOUS, 1) for slot in SLOTS[:200]]
+        electorate = electorate_of(NODES[0], trust, frozenset(NODES) - set(kept))
+        drawn = [electorate.leaders(slot, PREVIOUS, 1) for slot in SLOTS[:200]]
         assert frozenset().union(*drawn) == {NODES[0], *kept}
 
 

@@ -160,7 +160,7 @@ class Liars:
             for forge, _ in self.forgeries.values()
         ]
         for each in forged:
-            host._take_and_settle(sender, each)
+            host._deliver(sender, each)
             self.heights.append(host.payload.replica.state.height)
         return [message]
 

@@ -6,7 +6,6 @@ Source: draft-mazieres-dinrg-scp-05, section 3.4; stellar-core ``SCPDriver::getN
 ``NominationProtocol::updateRoundLeaders``, ``normalizeQSet``.
 """
 
-from collections.abc import Collection
 from dataclasses import dataclass
 from enum import IntEnum
 from functools import lru_cache
@@ -15,6 +14,7 @@ from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value
 from tclearn.crypto.keys.identity import NodeId
 
+from ...leaders import may_lead
 from ...quorums.masks import SliceMask, Trust
 
 WEIGHT_MAX = 2**64 - 1
@@ -25,6 +25,9 @@ ROUNDS_MAX = 1000
 
 _DRAWS_MAX = 1 << 14
 """How many draws are remembered: each node of a run makes the same ones."""
+
+_ELECTIONS_MAX = 1024
+"""How many electorates and leaders are remembered: the replications of a study repeat them."""
 
 
 class Tag(IntEnum):
@@ -68,7 +71,7 @@ def without(quorum_set: SliceMask, bit: int) -> SliceMask:
     return SliceMask(threshold, validators, inner, quorum_set.blocking)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class Electorate:
     """Who may become a leader for one node, and how likely."""
 
@@ -84,11 +87,6 @@ class Electorate:
         shares = [(each, weight(others, bit)) for each, bit in trust.bits.items() if each != node]
         return cls(node, ((node, WEIGHT_MAX), *((each, share) for each, share in shares if share)))
 
-    def among(self, nodes: Collection[NodeId]) -> "Electorate":
-        """The electorate of a slot in which only some nodes lead, besides the one that follows."""
-        kept = [each for each in self.weights if each[0] == self.node or each[0] in nodes]
-        return Electorate(self.node, tuple(kept))
-
     def leaders(self, slot: int, previous: Digest, round_number: int) -> frozenset[NodeId]:
         """The leader of a round, or several in case of a tie: neighbours of the top priority."""
         top, found = 0, [self.node]
@@ -101,3 +99,15 @@ class Electorate:
             elif priority == top:
                 found.append(node)
         return frozenset(found)
+
+
+@lru_cache(_ELECTIONS_MAX)
+def electorate_of(node: NodeId, trust: Trust, excluded: frozenset[NodeId]) -> Electorate:
+    """The electorate of a slot in which some nodes lead nobody but themselves."""
+    leading = {node, *may_lead(trust.nodes, excluded)}
+    weights = Electorate.of(node, trust).weights
+    return Electorate(node, tuple(each for each in weights if each[0] in leading))
+
+
+leaders_of = lru_cache(_ELECTIONS_MAX)(Electorate.leaders)
+"""`Electorate.leaders`, remembered."""

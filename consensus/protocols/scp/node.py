@@ -8,13 +8,12 @@ depends on catching the sender.
 Source: stellar-core ``Slot::processEnvelope``, ``setStateFromEnvelope``.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from ...errors import ProtocolError, QuorumSetError
-from ...leaders import may_lead
 from ...messages import (
     Accuse,
     AgreementInput,
@@ -32,7 +31,7 @@ from ...quorums.sets import QuorumSet, check_sane, quorum_set_digest
 from ...statements import BallotStatement, Externalized, Nominate, ScpStatement, Statement
 from . import balloting, nomination, pledges
 from .balloting import Balloting
-from .leaders import Electorate
+from .leaders import electorate_of
 from .nomination import Combine, Nomination
 from .order import malformed, move
 from .timeouts import BALLOT_TIMER, NOMINATION_TIMER, ScpTimeouts
@@ -40,12 +39,6 @@ from .voting import Group, MeaningT, StatementT, Tally
 
 LEARNED_MAX = 4096
 """The most quorum sets that a node keeps besides the declared ones."""
-
-_MOVES_MAX = 4096
-"""How many pairs of a latest and a received statement are remembered."""
-
-_FOLLOWS = object()
-"""Stands for such a pair of which the second is newer and does not contradict the first."""
 
 
 @dataclass(slots=True, eq=False)
@@ -56,8 +49,6 @@ class _Slot:
     begun: Begin
     nomination: Nomination
     balloting: Balloting
-    moves: dict[tuple[object, object], object] = field(default_factory=dict)
-    """Of two groups, or of none and one: the second's statement may follow the first's."""
     combined: int = 0
     """How many candidates the composite is made of."""
 
@@ -100,7 +91,6 @@ class ScpNode:
         self._timeouts = timeouts or ScpTimeouts()
         self._combine = combine
         self._known: dict[Digest, SliceMask] = dict(trust.masks)
-        self._electorate = Electorate.of(node, trust)
         self._open: _Slot | None = None
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
@@ -173,7 +163,7 @@ class ScpNode:
                 event.absent,
                 claim,
                 bit,
-                self._electorate.among(may_lead(self._trust.nodes, event.excluded)),
+                electorate_of(node, self._trust, event.excluded),
                 self._timeouts,
                 Tally(own, self._known, nomination.read),
             ),
@@ -228,8 +218,8 @@ class ScpNode:
         if isinstance(statement, Nominate):
             tally = slot.nomination.tally
             named = tally.group(statement)
-            if slot.moves.get((tally.latest.get(sender), named)) is not _FOLLOWS:
-                newer, outputs = self._judge(slot, tally, sender, named)
+            if tally.latest.get(sender) not in named.follows:
+                newer, outputs = self._judge(tally, sender, named)
                 if not newer:
                     return outputs
             outputs += slot.nomination.receive(sender, bit, named)
@@ -237,8 +227,8 @@ class ScpNode:
         if isinstance(statement, BallotStatement):
             said = slot.balloting.tally
             pledged = said.group(statement)
-            if slot.moves.get((said.latest.get(sender), pledged)) is not _FOLLOWS:
-                newer, outputs = self._judge(slot, said, sender, pledged)
+            if said.latest.get(sender) not in pledged.follows:
+                newer, outputs = self._judge(said, sender, pledged)
                 if not newer:
                     return outputs
             outputs += slot.balloting.receive(sender, bit, pledged)
@@ -247,7 +237,6 @@ class ScpNode:
 
     def _judge(
         self,
-        slot: _Slot,
         tally: Tally[StatementT, MeaningT],
         sender: NodeId,
         group: Group[StatementT, MeaningT],
@@ -266,9 +255,7 @@ class ScpNode:
             return False, ()
         newer, contradiction = move(latest.statement, statement) if latest else (True, False)
         if newer and not contradiction:
-            if len(slot.moves) >= _MOVES_MAX:
-                slot.moves.clear()
-            slot.moves[latest, group] = _FOLLOWS
+            group.follows.add(latest)
         if contradiction and latest:
             return newer, (Accuse(sender, latest.statement, statement),)
         return newer, ()

@@ -216,7 +216,9 @@ class Nomination:
             if len(self.leaders) == len(self._electorate.weights):
                 return
             before = len(self.leaders)
-            self.leaders |= self._electorate.leaders(self._slot, self._previous, self._round)
+            self.leaders |= leaders.leaders_of(
+                self._electorate, self._slot, self._previous, self._round
+            )
             if len(self.leaders) > before:
                 return
 

@@ -11,7 +11,7 @@ Source: Mazières 2015, section 5; draft-mazieres-dinrg-scp-05, section 3.1; ste
 """
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Generic, Protocol, TypeVar
 
 from tclearn.crypto.digest import Digest
@@ -54,6 +54,8 @@ class Group(Generic[StatementT, MeaningT]):
     """The equal object that was heard last: recognised without comparing."""
     members: int = 0
     """The bits of the nodes."""
+    follows: "set[Group[StatementT, MeaningT] | None]" = field(default_factory=set)
+    """The groups from which a node was found to move here without fault; None for no group."""
     quiet_version: int = -1
     """The version of the tally in which the answers about this statement were all "no"."""
     quiet_until: int = 0
@@ -124,6 +126,7 @@ class Tally(Generic[StatementT, MeaningT]):
             if not old.members:
                 del self.groups[old.statement]
                 self._heard.pop(id(old.heard), None)
+                old.follows.clear()
         if old is None or old.claim != group.claim:
             self._claim(bit, old, group.claim)
         return group.quiet_version != self._version or self._recorded > group.quiet_until

@@ -26,7 +26,6 @@ from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ...runtime.clock import Target
 from ...runtime.context import RunContext
 from ...runtime.host import Host
 from ...runtime.instances import InstanceConfig
@@ -182,8 +181,11 @@ class StoppedClock:
 
     now_us = 0
 
-    def call(self, delay_us: int, target: Target, first: Any = None, second: Any = None) -> None:
-        """Nothing happens by itself."""
+    def call(self, *what: Any, **named: Any) -> None:
+        """Schedule nothing."""
+
+    def cancel(self, owner: object) -> None:
+        """Cancel nothing."""
 
 
 class Outbox:

@@ -9,9 +9,9 @@ With constant latencies the two give the same runs, event by event; with others,
 distribution (`tests/system/test_runtime_uniform_network.py`).
 """
 
-from collections import defaultdict
+from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import numpy as np
@@ -27,19 +27,11 @@ from .channel import Traffic
 from .cuts import Cut, Disturbances, cuts_between, release_us
 from .delays import LinkLatency, draw, sampled
 
-_Places = tuple[tuple[int, ...], tuple[int, ...]]
-"""In which group of each partition two instances stand; -1 for none."""
-
 _Cuts = tuple[tuple[Cut, ...], tuple[Cut, ...]]
-"""When messages between two instances are held, and when they are lost."""
-_UNCUT: tuple[_Cuts, ...] = (((), ()),)
-"""Nothing ever stands between a sender and some receivers."""
+"""When messages between two instances are held, and when they are dropped."""
 
 _BLOCK = 64
 """Delays that are drawn at once, at least."""
-
-_HELD, _DROPPED, _LOST = range(3)
-"""What can become of a message besides that it arrives in time."""
 
 
 def serves(section: NetworkSection, disturbances: Disturbances) -> bool:
@@ -79,14 +71,7 @@ class UniformNetwork:
     def __init__(
         self, clock: Clock, section: NetworkSection, partitions: Sequence[Partition], seed: int
     ) -> None:
-        """Connect nobody yet.
-
-        Args:
-            clock: Simulated time.
-            section: What the network does to messages, as far as `serves` says.
-            partitions: Who is cut off from whom, and when.
-            seed: What all chance is derived from.
-        """
+        """Start without instances; `serves` must hold for the section."""
         self._clock = clock
         self._latency = sampled(section.latency)
         self._loss = section.loss_ppm / PPM
@@ -94,18 +79,21 @@ class UniformNetwork:
         self._seed = seed
         self._targets: dict[str, Target] = {}
         self._lanes: dict[str, _Lane] = {}
-        self._cuts: dict[_Places, _Cuts] = {}
-        self._places: dict[str, tuple[int, ...]] = {}
+        self._side_of: dict[str, str] = {}
+        self._sides: dict[tuple[int, ...], str] = {}
+        self._cuts: dict[tuple[str, str], _Cuts] = {}
 
     def connect(self, instance: str, receive: Target) -> None:
         """Let an instance (a hospital, or its twin) send and receive."""
         if instance in self._targets:
             raise SimulationError(f"expected an instance that is not connected: '{instance}'")
         self._targets[instance] = receive
-        self._places[instance] = tuple(
+        groups = tuple(
             next((number for number, group in enumerate(each.groups) if instance in group), -1)
             for each in self._partitions
         )
+        # A side has the instances that no partition tells apart, and is named after the first.
+        self._side_of[instance] = self._sides.setdefault(groups, instance)
 
     def send(
         self, sender: str, receiver: str, message: Any, size_bytes: int, slot: int | None = None
@@ -130,10 +118,11 @@ class UniformNetwork:
             group = lane.group = lane.groups.get(receivers) or self._aim(lane, sender, receivers)
         group.message_count += 1
         group.size_bytes += size_bytes
-        if self._loss or group.cuts != _UNCUT:
-            self._send_one_by_one(lane, sender, message)
+        delays = lane.delays(len(receivers))
+        if self._loss or group.cuts:
+            self._clock.post(sender, message, self._disturbed(lane, delays))
         else:
-            self._clock.post(sender, message, group.targets, lane.delays(len(receivers)))
+            self._clock.post(sender, message, zip(group.targets, delays, strict=True))
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
         """Return what was sent so far for each (sender, receiver) that sent, in their order."""
@@ -151,104 +140,88 @@ class UniformNetwork:
         """Return what was sent so far by all."""
         lanes = self._lanes.values()
         groups = [group for lane in lanes for group in lane.groups.values()]
-        sent = Traffic(
+        return Traffic(
             sum(group.message_count * len(group.receivers) for group in groups),
             sum(group.size_bytes * len(group.receivers) for group in groups),
+            held_count=sum(group.total(group.held) for group in groups if group.held)
+            - sum(lane.held_and_lost.total() for lane in lanes),
+            dropped_count=sum(group.total(group.dropped) for group in groups if group.dropped),
+            lost_count=sum(lane.lost.total() for lane in lanes),
         )
-        return sum((_fate(each) for lane in lanes for each in lane.fates.values()), start=sent)
 
     def _aim(self, lane: "_Lane", sender: str, receivers: tuple[str, ...]) -> "_Group":
-        """Take receivers who were not sent anything together yet."""
-        targets = tuple([self._targets[each] for each in receivers])
-        if not self._partitions:
-            found = lane.groups[receivers] = _Group(receivers, targets, kinds=(0,) * len(receivers))
-            return found
-        here, places = self._places[sender], self._places
-        cuts: dict[_Cuts, int] = {}
-        kinds = tuple(
-            cuts.setdefault(self._cuts_of(sender, each, here, places[each]), len(cuts))
-            for each in receivers
-        )
-        found = lane.groups[receivers] = _Group(receivers, targets, tuple(cuts), kinds)
-        return found
+        """Make the group of receivers that the sender addresses together for the first time."""
+        sides = tuple(map(self._side_of.__getitem__, receivers))
+        here = self._side_of[sender]
+        cuts = {side: self._cuts_between(here, side) for side in sides if side != here}
+        targets = tuple(map(self._targets.__getitem__, receivers))
+        group = lane.groups[receivers] = _Group(receivers, targets, sides, cuts)
+        return group
 
-    def _send_one_by_one(self, lane: "_Lane", sender: str, message: Any) -> None:
-        now_us, group = int(self._clock.now), lane.group
-        receivers = group.receivers
-        targets: list[Target] = []
-        delays: list[int] = []
-        chances = lane.chances(len(receivers)) if self._loss else ()
-        taken = lane.delays(len(receivers))
-        releases = [_departure_us(each, now_us) for each in group.cuts]
-        for index, receiver in enumerate(receivers):
-            release = releases[group.kinds[index]]
-            if release is None:
-                lane.fates[receiver][_DROPPED] += 1
-                continue
-            if self._loss and chances[index] < self._loss:
-                lane.fates[receiver][_LOST] += 1
-                continue
-            if release > now_us:
-                lane.fates[receiver][_HELD] += 1
-            targets.append(group.targets[index])
-            delays.append(release - now_us + taken[index])
-        self._clock.post(sender, message, targets, delays)
-
-    def _cuts_of(
-        self, sender: str, receiver: str, here: tuple[int, ...], there: tuple[int, ...]
-    ) -> _Cuts:
-        """When messages are held and when they are lost: alike for all of the same groups."""
+    def _cuts_between(self, here: str, there: str) -> _Cuts:
         found = self._cuts.get((here, there))
         if found is None:
             holding = [each for each in self._partitions if not each.drop]
             dropping = [each for each in self._partitions if each.drop]
-            found = self._cuts[here, there] = (
-                cuts_between(holding, sender, receiver),
-                cuts_between(dropping, sender, receiver),
-            )
+            found = cuts_between(holding, here, there), cuts_between(dropping, here, there)
+            self._cuts[here, there] = found
         return found
+
+    def _disturbed(self, lane: "_Lane", delays: list[int]) -> list[tuple[Target, int]]:
+        """The receivers that a message reaches despite partitions and loss, with its delays."""
+        group, now_us = lane.group, self._clock.now_us
+        waits = {side: _wait_us(cuts, now_us) for side, cuts in group.cuts.items()}
+        for side, wait_us in waits.items():
+            if wait_us != 0:
+                counts = group.dropped if wait_us is None else group.held
+                counts[side] = counts.get(side, 0) + 1
+        waits_us = [waits.get(side, 0) for side in group.sides]
+        for index, chance in enumerate(lane.chances(len(delays)) if self._loss else ()):
+            if chance < self._loss and waits_us[index] is not None:
+                lane.lost[group.receivers[index]] += 1
+                lane.held_and_lost[group.receivers[index]] += bool(waits_us[index])
+                waits_us[index] = None
+        return [
+            (target, wait_us + delay_us)
+            for target, wait_us, delay_us in zip(group.targets, waits_us, delays, strict=True)
+            if wait_us is not None
+        ]
 
 
 @dataclass(slots=True, eq=False)
 class _Group:
-    """Receivers who are sent the same."""
+    """The receivers of a broadcast, with what was sent to all of them."""
 
     receivers: tuple[str, ...] = ()
-    """Who they are."""
     targets: tuple[Target, ...] = ()
-    """What is called on an arrival at each of them."""
-    cuts: tuple[_Cuts, ...] = _UNCUT
-    """What stands between the sender and some of them."""
-    kinds: tuple[int, ...] = ()
-    """Which of these is between the sender and each of them."""
+    """The function that takes in a message at each receiver."""
+    sides: tuple[str, ...] = ()
+    """The side of each receiver."""
+    cuts: Mapping[str, _Cuts] = field(default_factory=dict)
+    """The partitions between the sender and each other side."""
     message_count: int = 0
-    """What was sent to each of them."""
     size_bytes: int = 0
-    """Its bytes."""
+    held: dict[str, int] = field(default_factory=dict)
+    """Messages that waited for a partition to heal, by side."""
+    dropped: dict[str, int] = field(default_factory=dict)
+    """Messages that a partition dropped, by side."""
+
+    def total(self, by_side: Mapping[str, int]) -> int:
+        """Turn counts of messages by side into the number of their copies."""
+        return sum(count * self.sides.count(side) for side, count in by_side.items())
 
 
 class _Lane:
-    """One sender: its receivers and its chance."""
-
-    __slots__ = (
-        "_delays",
-        "_generator",
-        "_latency",
-        "_losses",
-        "_name",
-        "_next",
-        "fates",
-        "group",
-        "groups",
-    )
+    """One sender: its groups of receivers, and its random streams."""
 
     def __init__(self, latency: LinkLatency, seed: int, sender: str) -> None:
         self.group = _Group()
-        """Those who were sent something last."""
+        """The group of the last message."""
         self.groups: dict[tuple[str, ...], _Group] = {}
-        """All who were sent something at once."""
-        self.fates: dict[str, list[int]] = defaultdict(lambda: [0, 0, 0])
-        """How many messages were held, dropped and lost, by receiver."""
+        self.lost: Counter[str] = Counter()
+        """Messages lost at random, by receiver."""
+        self.held_and_lost: Counter[str] = Counter()
+        """Those of them that a group has counted as held."""
         self._latency = latency
         self._generator = lane_stream(seed, sender)
         self._losses: np.random.Generator | None = None
@@ -258,11 +231,15 @@ class _Lane:
 
     def traffic(self) -> dict[str, Traffic]:
         """What was sent so far, by receiver."""
-        found = {receiver: _fate(each) for receiver, each in self.fates.items()}
+        found = {
+            receiver: Traffic(lost_count=count, held_count=-self.held_and_lost[receiver])
+            for receiver, count in self.lost.items()
+        }
         for group in self.groups.values():
-            each = Traffic(group.message_count, group.size_bytes)
-            for receiver in group.receivers:
-                found[receiver] = found.get(receiver, Traffic()) + each
+            for receiver, side in zip(group.receivers, group.sides, strict=True):
+                held, dropped = group.held.get(side, 0), group.dropped.get(side, 0)
+                sent = Traffic(group.message_count, group.size_bytes, held, dropped)
+                found[receiver] = found.get(receiver, Traffic()) + sent
         return found
 
     def delays(self, count: int) -> list[int]:
@@ -284,14 +261,10 @@ class _Lane:
         return found
 
 
-def _departure_us(cuts: _Cuts, now_us: int) -> int | None:
-    """When a message sent now sets out; None if it is lost."""
+def _wait_us(cuts: _Cuts, now_us: int) -> int | None:
+    """How long a message sent now waits before it leaves; None if it is dropped."""
     holds, drops = cuts
-    release = release_us(holds, now_us) if holds else now_us
-    lost = release is None or (drops and release_us(drops, release) != release)
-    return None if lost else release
-
-
-def _fate(counts: Sequence[int]) -> Traffic:
-    held, dropped, lost = counts
-    return Traffic(held_count=held, dropped_count=dropped, lost_count=lost)
+    release = release_us(holds, now_us)
+    if release is None or (drops and release_us(drops, release) != release):
+        return None
+    return release - now_us

@@ -90,6 +90,8 @@ class BaseFault(Section):
     """Conditions on the scenario, each with the key that needs it if it is set."""
     stage: ClassVar[int | None] = None
     """The position of `rewrite` among a hospital's faults; None if no statement is changed."""
+    by_halves: ClassVar[bool] = False
+    """Whether `rewrite` treats all receivers in one half of the peers the same."""
 
     kind: str
 

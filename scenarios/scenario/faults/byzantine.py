@@ -91,6 +91,7 @@ class Equivocate(BaseFault):
 
     byzantine = once = True
     stage = 0
+    by_halves = True
 
     kind: Literal["equivocate"]
     """The hospital tells the second half of its peers, by name, the opposite of what it tells the

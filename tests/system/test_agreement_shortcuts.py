@@ -1,0 +1,87 @@
+"""The shortcuts of trials give the results of the plain code."""
+
+from dataclasses import replace
+
+import pytest
+
+from tclearn.consensus.judging import FACES_MAX, JudgingNode
+from tclearn.consensus.statements import Verdict, ViewPrepare, Vote
+from tclearn.scenarios.adversaries import interposer_of
+from tclearn.scenarios.agreement import wire
+from tclearn.scenarios.agreement.nodes import trust_of
+from tclearn.scenarios.agreement.relays import Relays
+from tclearn.scenarios.agreement.run import run_events
+from tclearn.scenarios.agreement.trial import Trial, Verdicts
+from tclearn.scenarios.agreement.values import values_of
+from tests.system.trials import MINUTE_US, coalition, faults, names
+
+VALUES = values_of(1).known
+VERDICT = Verdict(1, VALUES[0], True, "ok", ())
+LIARS = [{"kind": "equivocate", "hospital": each} for each in ("h01", "h02")]
+MORE = {
+    "nothing": [],
+    "mutation": [{"kind": "mutate", "hospital": "h02", "probability": "50 %"}],
+    "crash": [{"kind": "crash", "hospital": "h05", "at": "5200 ms", "recover": "5300 ms"}],
+}
+
+
+def with_relays(protocol, seed, more=()):
+    """With divided verdicts and an equivocating leader, slots outlast the wait for verdicts."""
+    trial = Trial(coalition(7), protocol, faults=faults(*LIARS, *more), mode="judged", seed=seed)
+    return replace(trial, verdicts=Verdicts(500_000, 0), time_limit_us=MINUTE_US)
+
+
+def traced(trial):
+    return run_events(trial, lambda *_: None)
+
+
+@pytest.mark.parametrize("more", MORE)
+@pytest.mark.parametrize("protocol", ["majority", "pbft", "scp"])
+def test_skipping_relayed_verdicts_changes_no_outcome(protocol, more):
+    for seed in range(4):
+        trial = replace(with_relays(protocol, seed, MORE[more]), slots=2)
+        assert run_events(trial) == traced(trial)
+
+
+def test_relayed_verdicts_are_skipped(monkeypatch):
+    inputs, step = [], JudgingNode.step
+    monkeypatch.setattr(JudgingNode, "step", lambda *given: inputs.append(1) or step(*given))
+    run_events(with_relays("scp", 1))
+    fast = len(inputs)
+    traced(with_relays("scp", 1))
+    assert fast < len(inputs) - fast
+
+
+def test_nothing_is_skipped_once_a_liar_has_more_verdicts_than_nodes_count():
+    relays = Relays(skippable=True)
+    for number in range(FACES_MAX + 1):
+        assert relays.skippable
+        relays.sent("h01", replace(VERDICT, candidate=bytes([number] * 32)))
+    assert not relays.skippable
+
+
+def test_statements_of_the_agreement_are_never_skipped():
+    relays = Relays(skippable=True)
+    assert relays.mask(1, [("h01", VERDICT), ("h02", VERDICT)]) == 0b11
+    assert relays.mask(1, [("h01", VERDICT), ("h02", ViewPrepare(1, 0, VALUES[0]))]) == 0
+
+
+@pytest.mark.parametrize("more", ["nothing", "mutation"])
+def test_lying_to_all_peers_at_once_equals_lying_to_each(more):
+    liar = interposer_of(faults(*LIARS, *MORE[more]), "h02", names(12), seed=1)
+    peers, vote = names(12)[2:], Vote(1, VALUES[0])
+    plain = [liar.outgoing(peer, vote, VALUES) for peer in peers]
+    assert len(set(plain)) > 1
+    assert liar.outgoing_to(peers, vote, VALUES) == plain
+
+
+def test_the_catalogue_gives_the_sizes_of_the_encoding_also_when_it_overflows(monkeypatch):
+    monkeypatch.setattr(wire, "_KEPT_MAX", 3)
+    trust = trust_of(coalition(100))
+    catalogue = wire.Catalogue(trust, 64)
+    for signed in 2 * [
+        (node, said) for node in ("h01", "h100") for said in (VERDICT, Vote(1, b""))
+    ]:
+        event, size = catalogue.entry(signed)
+        assert (event.sender, event.statement) == signed
+        assert size == wire.statement_bytes(signed, trust.digests[signed[0]], 64)
