@@ -1,15 +1,14 @@
-# Votes are on what all updates make together; admission looks at each. Which of them finds what, and what does it
-# cost the honest? Two of ten hospitals attack from round 3 on. The mean combines what is admitted, so that nothing
-# but the checks stands between an attack and the model.
+# Votes judge the average of the updates; admission filters each update. Two of ten hospitals attack from round 3 on.
+# Admitted updates are averaged, so the checks are the only defence.
 study: checks-against-attacks
 description: Detection rate and false positives of each check on averaged updates, by attack.
 fidelity: learning
 seed: 42
 
 scenario:
-  rounds: 12
+  rounds: 8
   hospitals: 10
-  data: {global_fraction: 15 %, test_fraction: 20 %}
+  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
   model: {kind: logistic}
   training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}
   combination: {rules: [mean], declared_faulty: 2}
@@ -25,8 +24,8 @@ sweep:
     both of each: {validation.checks: [], admission: {times_median: 1.5, class_loss: 0.05}}
   attack:
     turned labels: {faulty.fault: {kind: poison, attack: label-flip, from_round: 3}}
-    missed disease: {faulty.fault: {kind: poison, attack: missed-class, missed: malignant, called: benign, from_round: 3}}
-    backdoor: {faulty.fault: {kind: poison, attack: backdoor, trigger: {mean texture: 5}, called: benign, factor: 3, from_round: 3}}
+    missed disease: {faulty.fault: {kind: poison, attack: missed-class, missed: lesion, called: healthy, from_round: 3}}
+    backdoor: {faulty.fault: {kind: poison, attack: backdoor, trigger: {pixel-0: 5}, called: healthy, factor: 3, from_round: 3}}
     turned update: {faulty.fault: {kind: poison, attack: sign-flip, from_round: 3}}
     turned mean x0.5: {faulty.fault: {kind: poison, attack: inner-product, factor: 0.5, from_round: 3}}
     a little: {faulty.fault: {kind: poison, attack: a-little, from_round: 3}}
@@ -37,15 +36,17 @@ faulty:
   fault: {kind: poison, attack: nan}
   placement: last
 
-question: {kind: mean, of: test_score}
-replications: 5
-batch: 5
+question: {kind: mean, of: test_score, against: {check: none}}
+replications: 24
+batch: 12
 
-# A free rider hands in what an honest hospital does: no look at updates can tell. What
-# teaches wrong labels shows in the loss of a class, one by one, and hardly in the vote on what all make together.
+# A free rider copies an honest update, which no filter can detect. Wrong labels show in the loss of a class for
+# each update, but hardly in the vote on the average.
 expect:
-  - {where: {attack: free ride}, of: detection_rate, at_most: 20 %}
-  - {where: {check: [loss by class of each, both of each], attack: turned labels}, of: detection_rate, at_least: 70 %}
+  - {where: {attack: free ride}, of: detection_rate, at_most: 25 %, based_on: interval}
+  - {where: {check: [loss by class of each, both of each], attack: turned labels}, of: detection_rate, at_least: 70 %, based_on: interval}
   - where: {check: loss by class of each, attack: [turned labels, missed disease]}
     of: detection_rate
     more_than: {where: {check: votes by accuracy}}
+    based_on: interval
+  - {where: {check: both of each, attack: turned labels}, more_than: {where: {check: none}}, by: 3 %, based_on: interval}

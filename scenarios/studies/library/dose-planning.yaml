@@ -26,4 +26,4 @@ batch: 20
 
 expect:
   - {at_least: 68 %, based_on: interval}
-  - {where: {patients: unlike}, of: test_local, at_most: 68 %}
+  - {where: {patients: unlike}, of: test_local, less_than: {where: {patients: alike}}, based_on: interval}

@@ -36,6 +36,6 @@ batch: 12
 
 expect:
   - {where: {faulty: 0}, of: test_gain, at_least: 3 %, based_on: interval}
-  - {where: {combined by: mean, colluders know: the rules and G, faulty: 1}, less_than: {where: {faulty: 0}}, based_on: interval}
-  - {where: {combined by: robust rules, faulty: 1}, of: test_gain, at_least: 0 %, based_on: interval}
-  - {where: {combined by: [mean, robust rules], colluders know: nothing, faulty: 7}, at_most: 50 %}
+  - {where: {combined by: mean, colluders know: the rules and G, faulty: 1}, less_than: {where: {faulty: 0}}, by: 2 %, based_on: interval}
+  - {where: {combined by: [robust rules, admission and robust rules], faulty: [1, 3]}, of: test_gain, at_least: 3 %, based_on: interval}
+  - {where: {combined by: [mean, robust rules], colluders know: nothing, faulty: 7}, at_most: 50 %, based_on: interval}

@@ -31,6 +31,8 @@ question:
   kind: threshold
 
 replications: 60
+replications_where:
+  - {where: {adversary: silent, hospitals: [5, 7, 9, 15]}, count: 300}
 batch: 4
 
 expect:

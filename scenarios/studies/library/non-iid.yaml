@@ -1,4 +1,4 @@
-# Hospitals see different patients. The smaller alpha, the more a hospital has of one class alone.
+# Label skew: the smaller alpha, the more of a hospital's patients belong to one class.
 study: non-iid
 description: Test accuracy with label-skewed data, for sequential training and federated averaging.
 fidelity: learning
@@ -7,26 +7,28 @@ seed: 42
 scenario:
   rounds: 10
   hospitals: 5
-  data: {partition: dirichlet, alpha: 1.0}
+  data:
+    source: low-dose
+    redraw: true
+    partition: dirichlet
+    alpha: 1.0
+    global_fraction: 5 %
+    test_fraction: 30 %
+    local_fraction: 15 %
+    prepare: {scale: false}
+  model: {kind: logistic}
+  validation: {epsilon_global: 10 %, epsilon_local: 40 %}      # G and L are small
   signature: Ed25519
 
 sweep:
-  data.alpha: [0.3, 1, 3, 10, 100]
+  data.alpha: [0.1, 0.3, 1, 10, 100]
   training.scheme: [sequential, fedavg]
 
-question: {kind: mean, of: test_score}
-replications: 8
-batch: 8
+question: {kind: mean, of: test_score, against: {data.alpha: 100}}
+replications: 24
+batch: 12
 
-# After ten rounds, non-IID data make no difference in this task. Before that, a sequentially trained model
-# follows the last hospital, and oscillates more as the skew grows.
+# Skew costs the coalition little, and a single hospital more: the gain grows with it.
 expect:
-  - {at_least: 95 %}
-  - where: {training.scheme: fedavg, data.alpha: 0.3}
-    of: mean_score
-    more_than: {where: {training.scheme: sequential}}
-    by: 1 %
-  - where: {training.scheme: sequential, data.alpha: 0.3}
-    of: mean_score
-    less_than: {where: {data.alpha: 100}}
-    by: 1 %
+  - {of: test_gain, at_least: 2 %, based_on: interval}
+  - {where: {training.scheme: fedavg, data.alpha: 0.1}, of: test_gain, more_than: {where: {data.alpha: 100}}, based_on: interval}

@@ -9,7 +9,7 @@ seed: 42
 scenario:
   rounds: 15
   hospitals: 5
-  data: {source: centred-lesions}
+  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
   model: {kind: logistic}
   training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}
   signature: Ed25519
@@ -21,13 +21,10 @@ sweep:
     not reviewed: {training.scheme: fedavg}
     reviewed every three rounds: {review: {every: 3}}
 
-question: {kind: mean, of: test_score}
-replications: 20
-batch: 20
+question: {kind: mean, of: test_score, against: {data are: not reviewed}}
+replications: 24
+batch: 1
 
 expect:
-  - where: {data are: reviewed every three rounds}
-    more_than: {where: {data are: not reviewed}}
-  - where: {data are: reviewed every three rounds}
-    of: poisoned_accepted
-    at_most: 3
+  - {where: {data are: reviewed every three rounds}, more_than: {where: {data are: not reviewed}}, based_on: interval}
+  - {where: {data are: reviewed every three rounds}, of: poisoned_accepted, at_most: 3}

@@ -9,7 +9,7 @@ seed: 42
 scenario:
   rounds: 6
   hospitals: 7
-  data: {global_fraction: 15 %, test_fraction: 20 %}
+  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
   model: {kind: logistic}
   training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}
   validation: {score: balanced-accuracy}
@@ -26,19 +26,20 @@ sweep:
     turned update x20: {faults: [{kind: poison, hospital: hospital-7, attack: sign-flip, factor: 20, from_round: 2}]}
     backdoor:
       faults:
-        - {kind: poison, hospital: hospital-7, attack: backdoor, trigger: {mean texture: 5}, called: benign, factor: 5, from_round: 2}
+        - {kind: poison, hospital: hospital-7, attack: backdoor, trigger: {pixel-0: 5}, called: healthy, factor: 5, from_round: 2}
 
-question: {kind: mean, of: test_score}
-replications: 3
+question: {kind: mean, of: test_score, against: {attack: none}}
+replications: 12
 batch: 1
 
-# A bound stops a large-norm attack as well as robust rules do, but passes a stealthy one that admission refuses.
-# Masked rounds take two slots, and so longer than proven rounds in plaintext.
+# A bound limits a large-norm attack and a backdoor, but robust rules with filters do better against both.
+# A masked round takes two blocks.
 expect:
-  - {where: {updates: ['clear, robust rules', 'clear, proven', 'hidden, proven'], attack: turned update x20}, at_least: 85 %}
+  - {where: {updates: 'clear, robust rules'}, of: test_gain, at_least: 2 %, based_on: interval}
+  - {where: {updates: 'hidden, proven', attack: turned update x20}, less_than: {where: {updates: 'clear, robust rules'}}, based_on: interval}
   - where: {updates: 'hidden, proven', attack: backdoor}
     of: trigger_rate
     more_than: {where: {updates: 'clear, robust rules'}}
-  - where: {updates: 'hidden, proven', attack: none}
-    of: round_us
-    more_than: {where: {updates: 'clear, mean'}}
+    less_than: {where: {updates: 'clear, mean'}}
+    based_on: interval
+  - {where: {updates: 'hidden, proven', attack: none}, of: round_us, more_than: {where: {updates: 'clear, mean'}}, based_on: interval}

@@ -25,7 +25,8 @@ replications: 3
 batch: 1
 
 # Verification grows as n^2 - 1, so ten hospitals do six to seven times the work of four. Model size matters less:
-# two hundred times the parameters take a third more time, and four to six times the bytes.
+# two hundred times the parameters take a third more time, and four to six times the bytes. Times from the
+# cost profile and sizes of proofs are the same in every run, so they have no interval.
 expect:
   - {where: {proof: without}, of: check_proof_us, at_most: 0 s}
   - where: {proof: with}

@@ -9,6 +9,7 @@ seed: 42
 scenario:
   rounds: 60
   hospitals: 5
+  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
   model: {kind: logistic}
   protocol: {quarantine_after: 0}                              # count rejections independently
   validation: {epsilon_global: 20 %, epsilon_local: 60 %}
@@ -34,9 +35,11 @@ faulty:
   fault: {kind: poison, attack: nan}
   placement: last
 
-question: {kind: mean, of: test_score}
-replications: 20
-batch: 20
+question: {kind: mean, of: test_score, against: {rule: 'fixed, 3 %'}}
+replications: 24
+batch: 12
 
 expect:
-  - {where: {rule: ["conformal, accuracy", "conformal, likelihood"]}, of: false_alarm_rate, at_most: 8 %}
+  - {where: {rule: ["conformal, accuracy", "conformal, likelihood"]}, of: false_alarm_rate, at_most: 8 %, based_on: interval}
+  - {where: {rule: "fixed, 3 %"}, of: false_alarm_rate, more_than: {where: {rule: "conformal, likelihood"}}, based_on: interval}
+  - {where: {rule: length, attack: scaling}, of: detection_rate, more_than: {where: {rule: "fixed, 3 %"}}, based_on: interval}

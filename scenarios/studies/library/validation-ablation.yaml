@@ -1,6 +1,5 @@
-# Which of the two checks finds what? One of five hospitals poisons from round 4 on; in turn they
-# train, so that a poisoned update is a candidate of its own. Without a check there is still integrity:
-# the file, its shape, finite weights, the claimed score.
+# One of five hospitals poisons from round 4 on. Training is sequential, so a poisoned update is a candidate of its
+# own. Integrity is always checked: the file, its shape, finite weights and the claimed score.
 study: validation-ablation
 description: Poisoned updates accepted, and the resulting accuracy, by check, threshold and attack.
 fidelity: learning
@@ -9,7 +8,9 @@ seed: 42
 scenario:
   rounds: 10
   hospitals: 5
-  training: {scheme: sequential}
+  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
+  model: {kind: logistic}
+  training: {scheme: sequential, epochs: 1, learning_rate: 0.03}
   signature: Ed25519        # its kind changes no verdict, and it is the fastest to simulate
 
 sweep:
@@ -33,22 +34,18 @@ faulty:
   fault: {kind: poison, attack: nan}
   placement: last           # the last to lead: in rounds 5 and 10
 
-question: {kind: mean, of: test_score}    # the attacker leads the last round: T is measured right after
-replications: 10
-batch: 2
+# The attacker leads the last round, and T is measured right after it.
+question: {kind: mean, of: test_score, against: {checks: none}}
+replications: 24
+batch: 12
 
-# NaN is no model, whatever is checked. Without a check all else passes, and turned labels turn the
-# model round. G at 3 % keeps the model; wider, a sign flip of this size passes half of the time;
-# narrower, honest candidates are refused, too.
+# NaN never passes. Without a check all else does, and the coalition is worse than one hospital. A tolerance of 3 %
+# on G keeps the gain; a wider one passes some sign flips, and a narrower one rejects honest candidates.
 expect:
   - {where: {attack: nan}, of: detection_rate, at_least: 100 %}
-  - where: {checks: none, attack: [label-flip, sign-flip, scaling, gaussian]}
-    of: detection_rate
-    at_most: 0 %
-  - {where: {checks: none, attack: label-flip}, at_most: 50 %, based_on: interval}
-  - {where: {checks: [G 1 %, G 3 %, both]}, of: detection_rate, at_least: 80 %}
-  - {where: {checks: [G 1 %, G 3 %, both]}, at_least: 90 %, based_on: interval}
-  - {where: {checks: G 10 %, attack: sign-flip}, of: detection_rate, at_most: 90 %, based_on: interval}
-  - where: {checks: G 1 %}
-    of: false_alarm_rate
-    more_than: {where: {checks: G 3 %}}
+  - {where: {checks: none, attack: [label-flip, sign-flip, scaling, gaussian]}, of: detection_rate, at_most: 0 %}
+  - {where: {checks: none, attack: sign-flip}, of: test_gain, at_most: 0 %, based_on: interval}
+  - {where: {checks: [G 1 %, G 3 %, both]}, of: detection_rate, at_least: 80 %, based_on: interval}
+  - {where: {checks: [G 3 %, both]}, of: test_gain, at_least: 2 %, based_on: interval}
+  - {where: {checks: L 20 %, attack: sign-flip}, of: detection_rate, at_most: 90 %, based_on: interval}
+  - {where: {checks: G 1 %}, of: false_alarm_rate, more_than: {where: {checks: G 3 %}}, based_on: interval}

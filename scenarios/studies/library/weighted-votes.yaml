@@ -34,6 +34,8 @@ faulty:
 
 question: {kind: threshold}
 replications: 60
+replications_where:
+  - {where: {aim: halt}, count: 300}
 
 expect:
   - thresholds: theory
