@@ -20,3 +20,5 @@ faulty: {count: all, fault: {kind: silence}}
 verdicts: {asked: false}
 question: {kind: threshold}
 replications: 60
+replications_where:
+  - {where: {adversary: hunter}, count: 300}    # termination holds after 299 runs

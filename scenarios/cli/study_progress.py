@@ -67,12 +67,15 @@ def _found(search: Search | SafetyThresholdSearch) -> str:
         return "undecided within the replication limit"
     held = [counts[index] for index, found in search.known.items() if found == "held"]
     broken = [counts[index] for index, found in search.known.items() if found == "broken"]
-    of = search.family.question.of
+    question = search.family.question
+    of = question.of
+    # Whether the runs suffice for termination is decided in the summary.
+    holds = "never failed" if question.breaks_once and of == "termination" else "holds"
     if not broken:
-        return f"{of} holds with up to {max(held)} faulty"
+        return f"{of} {holds} with up to {max(held)} faulty"
     if not held:
         return f"{of} breaks with {min(broken)} faulty"
-    return f"{of} holds with {max(held)} faulty, breaks with {min(broken)}"
+    return f"{of} {holds} with {max(held)} faulty, breaks with {min(broken)}"
 
 
 def _weight(cell: Cell) -> float:

@@ -6,6 +6,7 @@ from typing import Any
 from tclearn.ledger.errors import StoreError
 
 from ..studies.facts import facts_of
+from ..studies.findings import is_refuted
 from ..studies.measures import baselines_in
 from ..studies.results import StudyResults
 from ..studies.store import RESULTS_FILE, SUMMARY_FILE, read_json
@@ -87,6 +88,8 @@ def _verdict(results: Mapping[str, Any]) -> Verdict:
         first = f": {expected[0]['expects']} ({expected[0]['found']})" if met == 1 else ""
         return Verdict("good", "As expected", f"{count}{first}.")
     failed = [str(each["expects"]) for each in expected if not each["met"]]
+    if not is_refuted(results):
+        return Verdict("unsure", "Undecided", f"Too few runs to decide: {'; '.join(failed)}.")
     count = f"{len(failed)} of {plural(len(expected), 'expectation')} not met"
     return Verdict("bad", "Not as expected", f"{count}: {'; '.join(failed)}.")
 
@@ -122,7 +125,11 @@ def _repeat(study: StudyResults) -> Iterator[tuple[str, str]]:
 def _expectations(results: Mapping[str, Any]) -> Part:
     rows = tuple(
         (
-            Span("✓ met", "accepted") if each["met"] else Span("✕ not met", "rejected"),
+            Span("undecided")
+            if each.get("undecided")
+            else Span("✓ met", "accepted")
+            if each["met"]
+            else Span("✕ not met", "rejected"),
             str(each["expects"]),
             str(each["found"]),
         )

@@ -56,20 +56,32 @@ def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, dict[s
 def violations_in(rows: Rows, question: Question) -> dict[str, dict[str, Any]]:
     """Of each property of safety that was violated, or that is asked for: how often, and where.
 
-    The bound is the greatest rate of violations that goes with what was seen (Clopper and Pearson).
+    `at_most` is the upper limit of the violation rate (Clopper and Pearson). Without a violation,
+    only distinct runs count.
     """
     found: dict[str, dict[str, Any]] = {}
     for name in rows[0] if rows else ():
         if name in SAFETY:
             violated = [row["replication"] for row in rows if row[name] == "violated"]
             if violated or name == question.of:
+                count = len(rows) if violated else distinct_runs(rows, name)
                 found[name] = {
                     "count": len(violated),
                     "replications": len(rows),
-                    "at_most": highest_rate(len(violated), len(rows), question.confidence),
+                    "at_most": highest_rate(len(violated), count, question.confidence),
                     "first": violated[:NAMED_MAX],
                 }
     return found
+
+
+def distinct_runs(rows: Rows, of: str) -> int:
+    """How many runs differ in their outcomes or in their numbers of messages, bytes and events.
+
+    Times count for termination, which has a deadline, but not for safety.
+    """
+    ignored = {"replication", "seed", "adversary"}
+    ignored |= {key for row in rows[:1] for key in row if of in SAFETY and key.endswith("_us")}
+    return len({repr([row[key] for key in row if key not in ignored]) for row in rows})
 
 
 def stops_early(family: Family) -> bool:

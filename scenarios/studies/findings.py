@@ -42,10 +42,17 @@ def _judged(expected: Expectation, results: Results, paired: Paired) -> dict[str
         sentence, met, found = _of_claim(expected.thresholds, results)
     else:
         sentence, met, found = _of_theory({}, results)
-    return {"expects": sentence, "met": met, "found": found}
+    undecided = {"undecided": True} if met is None else {}
+    return {"expects": sentence, "met": bool(met), "found": found, **undecided}
 
 
-_Judgement = tuple[str, bool, str]
+def is_refuted(results: Results) -> bool:
+    """Whether an expectation failed for another reason than an undecided threshold."""
+    return any(not (each["met"] or each.get("undecided")) for each in results["expectations"])
+
+
+_Judgement = tuple[str, bool | None, str]
+"""The expectation in words, whether it is met (None if undecided), and what was found."""
 
 
 def _of_theory(where: Mapping[str, Any], results: Results) -> _Judgement:
@@ -56,7 +63,9 @@ def _of_theory(where: Mapping[str, Any], results: Results) -> _Judgement:
     apart = [each for each in compared if not each["agrees"]]
     if not compared:
         return sentence, False, "theory predicts none of them"
-    if apart:
+    if apart and all(each["agrees"] is None for each in apart):
+        return sentence, None, f"{len(apart)} of {len(compared)} undecided, none differs"
+    if apart := [each for each in apart if each["agrees"] is False]:
         shown = [
             f"{_cell(each)}: {_located(each)}, in theory {threshold_words(each['theory_interval'])}"
             for each in apart[:SHOWN_MAX]
@@ -130,8 +139,20 @@ def _of_claim(claim: ThresholdClaim, results: Results) -> _Judgement:
         return sentence, True, "there is none in this study"
     if apart:
         shown = [f"{_cell(each)}: {_located(each)}" for each in apart[:SHOWN_MAX]]
-        return sentence, False, f"{len(apart)} of {len(chosen)} not: {_more(shown, apart)}"
+        met = (
+            False if any(each["decided"] or _breaks_below(claim, each) for each in apart) else None
+        )
+        return sentence, met, f"{len(apart)} of {len(chosen)} not: {_more(shown, apart)}"
     return sentence, True, _all([f"{_cell(each)}: {_located(each)}" for each in chosen])
+
+
+def _breaks_below(claim: ThresholdClaim, threshold: Results) -> bool:
+    """Whether the property broke with a number that the claim says it tolerates."""
+    broken = threshold["interval"][1]
+    least = claim.located if isinstance(claim.located, int) else claim.at_least
+    if broken is None or claim.located == "never":
+        return broken is not None
+    return least is not None and broken <= least
 
 
 def _claimed(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, int | None], bool]]:

@@ -13,6 +13,7 @@ from ..runs.errors import ReportError
 from ..text.markup import Displayable
 from ..text.parts import Part
 from .facts import StudyFacts, facts_of
+from .findings import is_refuted
 from .store import CELLS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
 from .tables import result_parts
 
@@ -52,6 +53,11 @@ class StudyResults(Displayable):
     def decided(self) -> bool:
         """Whether the replications sufficed to decide every threshold."""
         return all(each["decided"] for each in self.summary["thresholds"])
+
+    @property
+    def refuted(self) -> bool:
+        """Whether an expectation failed for another reason than an undecided threshold."""
+        return is_refuted(self.summary)
 
     @property
     def as_expected(self) -> bool:

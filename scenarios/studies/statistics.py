@@ -68,6 +68,11 @@ def rate_interval(
     )
 
 
+def runs_to_show(rate: float, confidence: float) -> int:
+    """The runs without a failure after which the lower limit of the success rate reaches `rate`."""
+    return ceil(log(1 - confidence) / log(rate))
+
+
 def highest_rate(seen: int, count: int, confidence: float) -> float:
     """The greatest rate that goes with what was seen: Clopper and Pearson's, of one side.
 

@@ -8,7 +8,9 @@ from ..text.parts import Part, Span, Table, Text, bad, dim, expectation, good, u
 from ..text.shell import command_line, shell_word
 from ..text.words import or_dash
 from .axes import named
+from .findings import is_refuted
 from .measures import MEASURES, SAFETY, baselines_in
+from .thresholds import limit_words
 
 VIOLATION_COUNT_MAX = 8
 """The most cells with violations that are named."""
@@ -32,18 +34,23 @@ def result_parts(results: Mapping[str, Any], directory: Path) -> Iterator[Part]:
     yield _thresholds(results) if results["thresholds"] else _cells(results)
     if (hidden := len(results["thresholds"] or results["cells"]) - ROW_COUNT_MAX) > 0:
         yield dim(f"and {hidden} more in the results")
-    if any(map(_bound, results["thresholds"])):
+    bounds = [_bound(each) for each in results["thresholds"]]
+    if any(each.startswith("at most") for each in bounds):
         yield (
             f"at most: upper {results['question']['confidence']:.0%} confidence limit for the "
-            "violation rate at the largest tolerated number"
+            "failure rate at the largest tolerated number"
         )
+    if any(each.startswith("only") for each in bounds):
+        yield "only: too few to bound a rate; 'question.adversaries: portfolio' tries more kinds"
     yield from _attacks(results)
     yield from ("", *_violations(results, directory))
     for each in results["expectations"]:
-        mark = good("met    ") if each["met"] else bad("not met")
+        unmet = unsure("open   ") if each.get("undecided") else bad("not met")
+        mark = good("met    ") if each["met"] else unmet
         yield mark, f"  {each['expects']}: {each['found']}"
     if results["expectations"]:
-        yield expectation(results["as_expected"])
+        is_open = not (results["as_expected"] or is_refuted(results))
+        yield unsure("undecided") if is_open else expectation(results["as_expected"])
     replications = sum(cell["replications"] for cell in results["cells"])
     yield f"computed    {replications} replications in {len(results['cells'])} cells"
     yield f"results     {shell_word(str(directory / 'results.json'))}"
@@ -90,7 +97,7 @@ def _attacks(results: Mapping[str, Any]) -> Iterator[Part]:
         (each["axes"], probe)
         for each in results["thresholds"][:ROW_COUNT_MAX]
         for probe in each["probes"]
-        if probe["faulty"] == each["interval"][0] and probe.get("distinct")
+        if probe["faulty"] == each["interval"][0] and probe.get("distinct") and each["of"] in SAFETY
     ]
     if not tried:
         return
@@ -105,7 +112,7 @@ def _attacks(results: Mapping[str, Any]) -> Iterator[Part]:
         )
         for axes, probe in tried
     ]
-    yield from ("", "attacks on safety ('at most' counts the distinct ones):")
+    yield from ("", "attacks on safety:")
     yield Table([*map(_heading, names), "faulty", "attacks", "distinct", *guided.values()], rows)
 
 
@@ -133,11 +140,11 @@ def _worst(results: Mapping[str, Any]) -> Table:
 
 
 def _bound(threshold: Mapping[str, Any]) -> str:
-    """Of safety: how often it may be violated at most where no run showed it."""
+    """The evidence at the largest tolerated number, where one failure decides."""
     held = threshold["interval"][0]
     for probe in threshold["probes"]:
         if probe["faulty"] == held and "at_most" in probe:
-            return f"at most {probe['at_most'] * 100:.2g} %"
+            return limit_words(probe["at_most"], probe.get("distinct"))
     return ""
 
 
@@ -149,7 +156,7 @@ def _theory(held: int | None, broken: int | None) -> str:
 
 def _agreement(threshold: Mapping[str, Any]) -> Text:
     bound = _bound(threshold)
-    if not threshold["decided"]:
+    if not threshold["decided"] and threshold["agrees"] is None:
         verdict = unsure(threshold["note"])
     elif threshold["agrees"] is None:
         return bound

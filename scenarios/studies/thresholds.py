@@ -3,36 +3,46 @@
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
+from ..text.words import plural
 from .errors import StudyError
-from .estimates import Rows, rate_of, stops_early
+from .estimates import Rows, distinct_runs, rate_of, stops_early
 from .family import Cell, Family
 from .measures import SAFETY
-from .statistics import Decision, Located, bounds_of, highest_rate
+from .statistics import Decision, Located, bounds_of, highest_rate, runs_to_show
 from .stopping import decision, hits_in
 from .theory import family_theory, theory_of, verdicts_hide_forks
+
+TERMINATION_RATE: Final = 0.99
+"""Termination holds if the lower confidence limit of its rate is above this."""
+TERMINATION_RATE_LARGE: Final = 0.95
+"""The same for large coalitions, whose runs are slow."""
+SMALL_SIZE_MAX: Final = 16
+"""The most hospitals of a coalition that is not large."""
+LIMIT_SHOWN_MAX: Final = 0.1
+"""A wider limit of a failure rate is in the results, but is not printed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Seen:
-    """What the replications of one cell say to the question for a threshold."""
+    """The counts of one cell, for a threshold."""
 
     hits: int
-    """In how many it is so: the property holds, or, of safety, is violated."""
+    """Replications in which the property holds; where one failure decides, the failures."""
     count: int
-    """Of how many."""
+    """All replications."""
     first: int | None = None
     """The first replication in which safety was violated."""
     tried: Mapping[str, tuple[int, int]] = field(default_factory=dict)
     """By adversary of a portfolio: its violations, and its attacks."""
     distinct: int | None = None
-    """Of safety: the replications that differ in more than their seed and their times."""
+    """Where one failure decides: the replications that do not repeat another one."""
     guided: Mapping[str, int] | None = None
     """The coverage of the longest guided search among them."""
 
     def highest_rate(self, confidence: float) -> float:
-        """The upper limit of the violation rate. A repeated run adds no evidence of safety."""
+        """The upper limit of the violation rate. A repeated run adds no evidence."""
         count = self.count if self.hits or self.distinct is None else self.distinct
         return highest_rate(self.hits, count, confidence)
 
@@ -49,15 +59,9 @@ def seen(cell: Cell, rows: Rows) -> Seen:
         count=len(rows),
         first=violated[0]["replication"] if violated else None,
         tried={name: (found[name], count) for name, count in sorted(attacks.items())},
-        distinct=len(set(map(_fingerprint, rows))) if of in SAFETY else None,
+        distinct=distinct_runs(rows, of) if cell.question.breaks_once else None,
         guided=max(searches, key=lambda each: each["runs"], default=None),
     )
-
-
-def _fingerprint(row: Mapping[str, Any]) -> str:
-    """The outcomes and counts of a run: messages, bytes, events and so on."""
-    labels = ("replication", "seed", "adversary")
-    return repr([row[key] for key in row if key not in labels and not key.endswith("_us")])
 
 
 def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, Any]:
@@ -76,8 +80,7 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
     if undecided:
         note = f"not decided with {_listed(undecided)} faulty within the replications"
     if family.question.breaks_once:
-        note = _safety_note(family, probes, bounds)
-    located = bounds.held if bounds.broken is not None and not undecided else None
+        note = _failure_note(family, probes, bounds)
     expected = family_theory(family)
     agrees = None
     if expected is not None and not undecided:
@@ -88,6 +91,13 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
         and verdicts_hide_forks(family.task.scenario, family.question.of)
     ):
         note += "; verdicts count declared quorum sets only: set verdicts.asked to false"
+    if lacking := _runs_lacking(family, probes, bounds.held):
+        shown = [e for e in known if _matters(e, bounds) and _is_shown(family, probes[e])]
+        bounds = Located(max(shown, default=None), bounds.broken)
+        if agrees is not False:  # few runs can refute theory, but not confirm it
+            agrees, note = None, lacking
+    decided = not undecided and not lacking
+    located = bounds.held if bounds.broken is not None and decided else None
     size = family.size
     return {
         "axes": dict(family.axes),
@@ -99,13 +109,39 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
         "theory": None if expected is None or expected.broken is None else expected.held,
         "theory_interval": None if expected is None else [expected.held, expected.broken],
         "agrees": agrees,
-        "decided": not undecided,
+        "decided": decided,
         "note": note,
         "confidence": family.question.confidence,
         "replications": sum(probe.count for probe in probes.values()),
         "probes": [_probe(family, faulty, found) for faulty, found in sorted(probes.items())],
         "tried": _all_tried(probes.values()),
     }
+
+
+def _required_rate(family: Family) -> float:
+    is_small = len(family.task.scenario.hospitals) <= SMALL_SIZE_MAX
+    return TERMINATION_RATE if is_small else TERMINATION_RATE_LARGE
+
+
+def _is_shown(family: Family, probe: Seen) -> bool:
+    """Whether the runs of a probe show that termination has the required rate."""
+    return probe.highest_rate(family.question.confidence) <= 1 - _required_rate(family)
+
+
+def _runs_lacking(family: Family, probes: Mapping[int, Seen], held: int | None) -> str | None:
+    """Why termination is undecided with `held` faulty hospitals, although no run failed."""
+    question = family.question
+    if not question.breaks_once or question.of in SAFETY or held is None:
+        return None
+    if _is_shown(family, probe := probes[held]):
+        return None
+    rate = _required_rate(family)
+    needed = runs_to_show(rate, question.confidence)
+    advice = "set 'replications'" if probe.count < needed else "draw latencies at random"
+    return (
+        f"undecided with {held} faulty: a rate of {rate * 100:.0f} % takes {needed} distinct runs, "
+        f"found {probe.distinct}; {advice}"
+    )
 
 
 def _probe(family: Family, faulty: int, found: Seen) -> dict[str, Any]:
@@ -132,19 +168,25 @@ def _probe(family: Family, faulty: int, found: Seen) -> dict[str, Any]:
     }
 
 
-def _safety_note(family: Family, probes: Mapping[int, Seen], bounds: Located) -> str:
-    """What was seen on both sides of the first violation, with the command's words for it."""
+def _failure_note(family: Family, probes: Mapping[int, Seen], bounds: Located) -> str:
+    """The evidence on both sides of the first violation, and the option that shows it."""
     words = []
     if bounds.held is not None:
         count = sum(probe.count for faulty, probe in probes.items() if faulty <= bounds.held)
-        most = probes[bounds.held].highest_rate(family.question.confidence)
-        words.append(
-            f"no violation in {count} runs, at most {most:.2%} of those with {bounds.held}"
-        )
+        last = probes[bounds.held]
+        limit = limit_words(last.highest_rate(family.question.confidence), last.distinct)
+        words.append(f"no violation in {count} runs, {limit} with {bounds.held} faulty")
     if bounds.broken is not None:
         cell, first = family.cell(bounds.broken).id, probes[bounds.broken].first
         words.append(f"first violation: --show {cell} {first}")
     return "; ".join(words)
+
+
+def limit_words(at_most: float, distinct: int | None) -> str:
+    """The upper limit of a failure rate; if it is too wide to tell anything, the reason."""
+    if at_most <= LIMIT_SHOWN_MAX or distinct is None:
+        return f"at most {at_most * 100:.2g} %"
+    return f"only {plural(distinct, 'distinct attack')}"
 
 
 def _all_tried(probes: Iterable[Seen]) -> dict[str, dict[str, int]]:
@@ -159,11 +201,11 @@ def _all_tried(probes: Iterable[Seen]) -> dict[str, dict[str, int]]:
 
 
 def _bounds(known: Mapping[int, Decision], counts: Sequence[int]) -> tuple[Located, str]:
-    """Between which numbers it breaks, and what is to be said of it."""
+    """The numbers between which the property breaks, and a note."""
     try:
         bounds = bounds_of(known)
     except StudyError:
-        # All numbers were looked at, and it comes and goes: what counts is where it first breaks.
+        # With `search: every` a property may hold again; its first break counts.
         broken = min(each for each, found in known.items() if found == "broken")
         below = [each for each, found in known.items() if found == "held" and each < broken]
         return Located(max(below, default=None), broken), "broken, and held again with more"

@@ -42,12 +42,25 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> dict[str, bytes]:
     return files(folder / "s")
 
 
+@pytest.mark.parametrize(
+    ("least", "status", "verdict"), [(1, 3, "undecided"), (2, 1, "not as expected")]
+)
+def test_an_undecided_threshold_hides_no_failed_expectation(tmp_path, least, status, verdict):
+    (tmp_path / "x.yaml").write_text(SMALL.replace(", level: 50 %", ""))
+    expect = f"expect=[{{thresholds: {{at_least: {least}}}}}]"
+    words = ("--set", "sweep.hospitals=[4]", "--set", expect, "--workers", "1")
+    done = tclearn("study", "x.yaml", *words, cwd=tmp_path)
+    assert done.returncode == status, done.stderr
+    assert verdict in done.stdout.splitlines()
+    assert "a rate of 99 % takes 299 distinct runs, found 30" in " ".join(done.stdout.split())
+
+
 def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:
     (tmp_path / "x.yaml").write_text(SMALL)
     done = tclearn("study", "x.yaml", "--workers", "1", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     table = [line.split() for line in done.stdout.splitlines()]
-    row = "4 two-faced agreement 1 2 1 | 2 agrees; at most 95 %"  # one distinct attack
+    row = "4 two-faced agreement 1 2 1 | 2 agrees; only 1 distinct attack"
     assert row.split() in table
     assert ["5", "silent", "termination", "1", "2", "1", "|", "2", "agrees"] in table
     assert "as expected" in done.stdout.splitlines()

@@ -4,13 +4,18 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.scenarios.studies.findings import is_refuted
 from tclearn.scenarios.studies.plan import plan
 from tclearn.scenarios.studies.source import library, load
 from tests.system.studies import Here, run
 
 REDUCED: dict[str, tuple[str, ...]] = {
     "two-thirds": ("sweep.hospitals=[4, 7]", "replications=12"),
-    "majority-is-not-two-thirds": ("sweep.hospitals=[5, 7]", "replications=12"),
+    "majority-is-not-two-thirds": (
+        "sweep.hospitals=[5, 7]",
+        "replications=12",
+        "replications_where=[]",
+    ),
     "hierarchical-trust": (
         "question.search=bisection",
         "faulty.count=theory",
@@ -31,7 +36,7 @@ REDUCED: dict[str, tuple[str, ...]] = {
         "replications=12",
     ),
     "rational-hospitals": ("sweep.hospitals=[7]", "faulty.count=[2, 4]", "replications=1"),
-    "weighted-votes": ("sweep.protocol.name=[pbft]", "replications=2"),
+    "weighted-votes": ("sweep.protocol.name=[pbft]", "replications=2", "replications_where=[]"),
     "gradual-corruption": ("sweep.hospitals=[7]", "replications=2"),
     "adaptive": ("faulty.count=[5]", "replications=10"),
 }
@@ -45,16 +50,23 @@ def test_every_study_of_the_library_is_checked_as_a_whole() -> None:
         assert file.study.description == entry.description
         if file.study.fidelity == "protocol":
             assert file.study.expect, f"{entry.name} expects nothing"
-        assert plan(file).families
+        families = plan(file).families
+        assert families
+        for each in families:
+            if each.question.breaks_once and each.question.of == "termination":
+                assert each.replications >= (299 if each.size <= 16 else 59), entry.name
 
 
 @pytest.mark.parametrize("name", REDUCED)
 def test_a_study_of_the_library_comes_out_as_expected(name: str, tmp_path: Path) -> None:
     study = plan(load(name, REDUCED[name]))
     results = run(study, Here(), tmp_path)
-    assert [each for each in results["expectations"] if not each["met"]] == []
-    assert results["as_expected"]
-    assert all(each["decided"] for each in results["thresholds"])
+    assert not is_refuted(results)
+    undecided = [each for each in results["thresholds"] if not each["decided"]]
+    assert results["as_expected"] == (not undecided)
+    for each in undecided:  # termination with few runs: it must still break where theory says
+        assert "takes 299 distinct runs" in each["note"]
+        assert each["interval"][1] == each["theory_interval"][1]
     if study.searches:
         assert {each["agrees"] for each in results["thresholds"]} <= {True, None}
 

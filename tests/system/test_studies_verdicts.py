@@ -5,6 +5,7 @@ import pytest
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.scenarios.scenario import quorum_sets
 from tclearn.scenarios.studies.cell import scenario_of, trial_at
+from tclearn.scenarios.studies.findings import is_refuted
 from tests.places import ROOT
 from tests.system.studies import Here, convict, planned, run
 
@@ -63,14 +64,44 @@ def test_a_leader_that_is_not_replaced_breaks_termination(tmp_path):
     """Three of four runs decide: those in which the silent hospital does not lead."""
     stuck = ("scenario.protocol.round_timeout=10 min", "faulty.placement=random", "replications=99")
     (found,) = run(planned(SPLIT, *SILENT, *stuck), Here(), tmp_path)["thresholds"]
-    assert (found["interval"], found["agrees"]) == ([0, 1], False)
+    assert (found["interval"], found["agrees"]) == ([None, 1], False)
 
 
-@pytest.mark.parametrize(("runs", "level"), [(299, 0.99), (59, 0.95)])
-def test_termination_holds_with_the_bound_that_its_runs_give(tmp_path, runs, level):
-    study = planned(SPLIT, *SILENT, "faulty.count=[1]", f"replications={runs}")
-    (probe,) = run(study, Here(), tmp_path)["thresholds"][0]["probes"]
-    assert level < 1 - probe["at_most"] < level + 0.001
+def halted(folder, size, runs, *more):
+    """The results for as many silent hospitals as are tolerated, and for one more."""
+    bound = (size - 1) // 3
+    sized = (f"scenario.hospitals={size}", f"faulty.count=[{bound}, {bound + 1}]")
+    quick = ("scenario.protocol.name=majority", "verdicts.asked=false", f"replications={runs}")
+    study = planned(SPLIT, *SILENT, *sized, *quick, "expect=[{thresholds: theory}]", *more)
+    return run(study, Here(), folder)
+
+
+@pytest.mark.parametrize(
+    ("size", "runs", "holds"),
+    [(4, 299, True), (4, 298, False), (16, 59, False), (17, 59, True), (17, 58, False)],
+)
+def test_termination_holds_only_after_enough_runs(tmp_path, size, runs, holds):
+    results = halted(tmp_path, size, runs)
+    (found,), bound = results["thresholds"], (size - 1) // 3
+    assert found["interval"] == [bound if holds else None, bound + 1]
+    assert (found["decided"], found["agrees"]) == (holds, holds or None)
+    assert (results["as_expected"], is_refuted(results)) == (holds, False)
+
+
+def test_repeated_runs_do_not_show_termination(tmp_path):
+    constant = "scenario.network.latency={distribution: constant, value: 40 ms}"
+    (found,) = halted(tmp_path, 4, 299, constant)["thresholds"]
+    assert not found["decided"]
+    assert found["note"].endswith("draw latencies at random")
+
+
+@pytest.mark.parametrize(
+    ("claim", "refuted"),
+    [("at_least: 1", False), ("at_least: 2", True), ("located: 2", True), ("located: never", True)],
+)
+def test_few_runs_refute_a_claim_but_do_not_confirm_it(tmp_path, claim, refuted):
+    results = halted(tmp_path, 4, 2, f"expect=[{{thresholds: {{{claim}}}}}]")
+    assert (results["as_expected"], is_refuted(results)) == (False, refuted)
 
 
 def test_the_deadline_counts_timeouts_after_the_network_has_healed():

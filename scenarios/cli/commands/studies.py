@@ -110,7 +110,7 @@ def study(
             )
         except StudyInterruptedError as advice:
             return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
-    status = 3 if not results.decided else 0 if results.as_expected else 1
+    status = 1 if results.refuted else 0 if results.decided else 3
     data = {**results.summary, "study_dir": str(results.path)}
     parts = list(results.parts())
     if planned.study.appendix is not None:
