@@ -43,6 +43,8 @@ def question_of(section: QuestionSection, file: StudyFile) -> Question:
     if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
         needs = "needs the fidelity 'protocol' and no 'adversaries'; use 'time_limit' instead"
         raise MisfitError(("question", "spare_timeouts"), needs)
+    if _reference_was_removed(section, file):
+        section = section.model_copy(update={"against": None})
     _check_against(section, file)
     _check_worst(section, file)
     return Question(
@@ -79,6 +81,21 @@ def _check_worst(section: QuestionSection, file: StudyFile) -> None:
     if section.kind != "mean" or MEASURES[section.of or ""].unit != "ppm":
         found = f"found a {section.kind} of '{section.of}'"
         raise MisfitError(path, f"applies to the mean of a score, {found}")
+
+
+def _reference_was_removed(section: QuestionSection, file: StudyFile) -> bool:
+    """Whether `--set` has removed the cells with which a mean is compared."""
+    labels = {each.name: each.labels for each in file.axes}
+    overridden = file.document.set_on_command_line
+    return (
+        section.kind == "mean"
+        and not overridden(("question", "against"))
+        and any(
+            overridden(("sweep", axis)) and value not in labels.get(axis, ())
+            for axis, value in (section.against or {}).items()
+            if axis != FAULTY_AXIS
+        )
+    )
 
 
 def _check_against(section: QuestionSection, file: StudyFile) -> None:

@@ -40,8 +40,8 @@ def result_parts(results: Mapping[str, Any], directory: Path) -> Iterator[Part]:
             f"at most: upper {results['question']['confidence']:.0%} confidence limit for the "
             "failure rate at the largest tolerated number"
         )
-    if any(each.startswith("only") for each in bounds):
-        yield "only: too few to bound a rate; 'question.adversaries: portfolio' tries more kinds"
+    if any("distinct" in each for each in bounds):
+        yield "distinct runs: too few to bound a rate; 'question.adversaries' adds attacks"
     yield from _attacks(results)
     yield from ("", *_violations(results, directory))
     for each in results["expectations"]:

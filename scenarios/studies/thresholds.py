@@ -186,7 +186,7 @@ def limit_words(at_most: float, distinct: int | None) -> str:
     """The upper limit of a failure rate; if it is too wide to tell anything, the reason."""
     if at_most <= LIMIT_SHOWN_MAX or distinct is None:
         return f"at most {at_most * 100:.2g} %"
-    return f"only {plural(distinct, 'distinct attack')}"
+    return plural(distinct, "distinct run")
 
 
 def _all_tried(probes: Iterable[Seen]) -> dict[str, dict[str, int]]:

@@ -60,7 +60,7 @@ def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:
     done = tclearn("study", "x.yaml", "--workers", "1", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     table = [line.split() for line in done.stdout.splitlines()]
-    row = "4 two-faced agreement 1 2 1 | 2 agrees; only 1 distinct attack"
+    row = "4 two-faced agreement 1 2 1 | 2 agrees; 1 distinct run"
     assert row.split() in table
     assert ["5", "silent", "termination", "1", "2", "1", "|", "2", "agrees"] in table
     assert "as expected" in done.stdout.splitlines()

@@ -157,6 +157,14 @@ def test_forged_updates_are_refused_and_honest_ones_clipped(tmp_path: Path) -> N
     assert attacked["containment"]["held"] == 1
 
 
+def test_a_mean_is_not_compared_with_a_cell_that_an_override_removed() -> None:
+    def against(*overrides: str) -> Mapping[str, Any]:
+        return plan(load("non-iid", overrides)).families[0].question.against
+
+    assert against("sweep.data.alpha=[1, 100]") == {"data.alpha": 100}
+    assert against("sweep.data.alpha=[1]") == {}
+
+
 def test_skewed_hospitals_learn_too(tmp_path: Path) -> None:
     cells = cells_of(tmp_path, "non-iid")
     assert set(cells) == {(1, "fedavg"), (100, "fedavg")}

@@ -26,7 +26,7 @@ commands = typer.Typer()
     commands,
     "study two-thirds",
     "study mine.yaml --workers 4 --resume",
-    "study two-thirds --set 'sweep.hospitals=[4, 7]' --set replications=20 --json",
+    "study two-thirds --set 'sweep.hospitals=[4, 7]' --json",
     "study two-thirds --engine dask --scheduler tcp://10.0.0.1:8786",
     runs_code=True,
 )
