@@ -43,9 +43,9 @@ def question_of(section: QuestionSection, file: StudyFile) -> Question:
     if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
         needs = "needs the fidelity 'protocol' and no 'adversaries'; use 'time_limit' instead"
         raise MisfitError(("question", "spare_timeouts"), needs)
-    if _reference_was_removed(section, file):
-        section = section.model_copy(update={"against": None})
-    _check_against(section, file)
+    compares = not _reference_was_removed(section, file)
+    if compares:
+        _check_against(section, file)
     _check_worst(section, file)
     return Question(
         section.kind,
@@ -58,7 +58,7 @@ def question_of(section: QuestionSection, file: StudyFile) -> Question:
         section.search,
         section.adversaries,
         section.budget or 0,
-        section.against or {},
+        (section.against or {}) if compares else {},
         section.worst_over,
     )
 
