@@ -88,7 +88,7 @@ def check_sealed(path: Path, signer: str) -> None:
     """
     changed = changes(path, seal_of(path), public_key(signer))
     if changed:
-        raise SealError(f"{path} was changed since it was sealed: {in_words(changed)}")
+        raise SealError(f"{path} has changed since it was sealed: {in_words(changed)}")
 
 
 def in_words(changed: tuple[str, ...]) -> str:

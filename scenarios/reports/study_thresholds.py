@@ -22,7 +22,7 @@ from .study_axes import (
 
 
 def threshold_parts(results: Results) -> Iterator[Part]:
-    """Located thresholds against the number of hospitals, or beside each other."""
+    """Located thresholds against the number of hospitals, or side by side."""
     axes = [each for each in axes_of(results) if each[0] != FAULTY]
     counts = next((values for name, values in axes if name == HOSPITALS), [])
     if len(counts) > 1 and all(map(is_number, counts)):
@@ -90,7 +90,7 @@ def _threshold_note(found: Results, name: str) -> str:
     size = found["axes"].get(HOSPITALS, "")
     theory = "no prediction" if found["theory"] is None else f"theory: {found['theory']}"
     confidence = f"{found['confidence']:.0%} confidence, {found['replications']} replications"
-    held = f"holds with up to {found['located']}"
+    held = f"holds with {found['located']}, not with more"
     return f"{name}, {size} hospitals\n{held}\n{theory}\n{confidence}"
 
 
@@ -117,5 +117,5 @@ def _threshold_bars(results: Results) -> Chart | None:
 
 
 def theory_name(drawn: Sequence[Line]) -> str:
-    """The legend speaks of theory once."""
+    """The legend entry of theory, which appears only once."""
     return "" if any(line.look == "theory" for line in drawn) else "theory"

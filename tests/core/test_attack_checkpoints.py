@@ -156,7 +156,7 @@ def test_the_newest_checkpoint_counts_for_a_policy_and_no_older_one(
     put_note(scene.run, cosigned(forge, head(blocks), [H1]))
     report = with_policy(scene, default_policy(start(blocks[0])))
     assert shown(report.findings) == ("LA WITNESS_POLICY 3",)
-    assert "missing are witness-h2" in report.findings[0].found
+    assert "missing: witness-h2" in report.findings[0].found
 
 
 def test_a_false_cosignature_satisfies_no_policy_even_beside_enough_others(

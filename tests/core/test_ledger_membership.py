@@ -151,7 +151,7 @@ def test_a_vote_ends_a_quarantine_and_never_a_conviction() -> None:
     assert coalition.state.excluded == frozenset()
     state = replace(coalition.state, excluded=frozenset({H3}), convicted=frozenset({H3}))
     block = coalition.forge.notice(state, membership(Action.RETURN, H3, ""))
-    with pytest.raises(Violation, match=r"BAD_RETURN.*convicted"):
+    with pytest.raises(Violation, match=r"BAD_RETURN.*proven faulty"):
         grow(state, block)
 
 
@@ -268,5 +268,5 @@ def test_a_member_says_whom_it_trusts_itself_and_nobody_else() -> None:
     sets = dict.fromkeys(forge.nodes, QuorumSet(3, forge.nodes))
     genesis = declared(start(forge.genesis()).genesis, sets)
     other = {**sets, H2: QuorumSet(4, forge.nodes)}
-    with pytest.raises(Violation, match="whom h2 trusts"):
+    with pytest.raises(Violation, match="a change to that of h2"):
         changed([founding(genesis)], genesis, membership(Action.TRUST, H1, "", None, other), 2)

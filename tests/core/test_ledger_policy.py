@@ -301,7 +301,7 @@ def test_the_default_policy_asks_for_more_than_two_thirds_of_the_witnesses(
     checkpoint = replace(CHECKPOINT, origin=names[forge.nodes[0]])
     signed = [cosign(forge.witness_keys[node], names[node], checkpoint, 1) for node in forge.nodes]
     check_policy(policy, checkpoint, signed[:threshold])
-    with pytest.raises(CheckpointError, match=f"missing are .*h{count}|signature by the log"):
+    with pytest.raises(CheckpointError, match=f"missing: .*h{count}|signature by the log"):
         check_policy(policy, checkpoint, signed[: threshold - 1])
     with pytest.raises(CheckpointError, match="a signature by the log"):
         check_policy(policy, checkpoint, signed[1:])

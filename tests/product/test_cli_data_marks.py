@@ -59,10 +59,10 @@ def test_a_detached_seal_names_the_line(place: Path) -> None:
     file.write_bytes(file.read_bytes().replace(b"17.99", b"17.98", 1))
     status, out, _ = called("data", "check-seal", file, "--signer", signer)
     assert status == 1
-    assert "was changed since it was sealed: line 2" in out
+    assert "has changed since it was sealed: line 2" in out
     status, _, err = called(*learned)
     assert status == 2
-    assert "clinic.csv was changed since it was sealed: line 2" in err
+    assert "clinic.csv has changed since it was sealed: line 2" in err
 
 
 def test_a_seal_inside_images_can_be_taken_out(place: Path) -> None:

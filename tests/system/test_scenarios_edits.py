@@ -53,7 +53,7 @@ def test_a_shorter_quickstart_names_the_attack_that_it_does_not_reach() -> None:
     shorter, said = loaded("rounds=3", name="quickstart")
     assert shorter.faults == ()
     (sentence,) = said
-    assert sentence.startswith("--set rounds=3 leaves out poison of hospital-5 (quickstart.yaml:")
+    assert sentence.startswith("--set rounds=3 drops poison of hospital-5 (quickstart.yaml:")
 
 
 def test_a_smaller_quickstart_keeps_its_attack() -> None:
@@ -96,7 +96,7 @@ def test_what_lies_beyond_a_size_is_left_out_and_named_once() -> None:
     assert found.notices == ()
     assert found.expect.containment == "any"
     (sentence,) = said
-    settings, _, left_out = sentence.partition(" leaves out ")
+    settings, _, left_out = sentence.partition(" drops ")
     assert settings == "--set rounds=4 and --set hospitals=4"
     assert left_out == "silence of hospital-5 (x.yaml:7), leave of hospital-4 (x.yaml:10)"
 

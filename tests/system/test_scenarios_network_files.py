@@ -145,7 +145,7 @@ def test_hospitals_that_no_edge_reaches_are_refused(tmp_path: Path) -> None:
     graph = nx.path_graph(HOSPITALS[:2])
     graph.add_node("liege")
     path = written(graph, tmp_path / "links.graphml")
-    with pytest.raises(ScenarioError, match="no path leads from 'ghent' to 'liege'; add one"):
+    with pytest.raises(ScenarioError, match="no path leads from 'ghent' to 'liege'; add an edge"):
         read_graph(path, HOSPITALS)
 
 

@@ -533,11 +533,11 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"faults": [{"kind": "twin", "hospital": "hospital-1"}] * 2},
-        "faults.1.hospital: 'hospital-1' has a twin already",
+        "faults.1.hospital: 'hospital-1' already has a twin",
     ),
     (
         {"faults": [{"kind": "crash", "hospital": "hospital-1", "at": "1 s"}] * 2},
-        "faults.1.hospital: 'hospital-1' has a crash already",
+        "faults.1.hospital: 'hospital-1' already has a crash",
     ),
     (
         {"faults": [{"kind": "silence", "hospital": "hospital-1", "from_round": 99}]},

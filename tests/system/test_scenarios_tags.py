@@ -114,7 +114,7 @@ def test_a_quorum_is_a_number_or_more_than_a_share(
     [
         (
             "{quorum: 6}",
-            "quorum: expected at most 5, all hospitals, found 6: no quorum is possible",
+            "quorum: expected at most 5 (all hospitals), found 6: no quorum is possible",
         ),
         (
             "{rule: 5/4}",
