@@ -9,13 +9,26 @@ Source: RFC 8949, section 3 (heads) and section 4.2.1 (core deterministic encodi
 arguments, map keys in the bytewise order of their encodings).
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from functools import lru_cache
-from typing import Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from .errors import CutShortError, EncodingError
+from .known_items import ITEM_SIZES, KnownItem, KnownItems
 
-Value: TypeAlias = "bool | int | bytes | str | Sequence[Value] | Mapping[str, Value] | None"
+
+@dataclass(frozen=True, slots=True)
+class Encoded:
+    """A result of `encode` as a part of a larger value; its nesting is not counted again."""
+
+    data: bytes
+    """Written as they are."""
+
+
+Value: TypeAlias = (
+    "bool | int | bytes | str | Sequence[Value] | Mapping[str, Value] | Encoded | None"
+)
 """What can be encoded. Arrays are lists or tuples, and are read back as lists; maps as dicts."""
 
 SIZE_MAX: Final = 64 * 2**20
@@ -58,35 +71,49 @@ def encode(value: Value) -> bytes:
     Raises:
         EncodingError: The value, or something in it, is outside the subset or a limit.
     """
-    encoded = _encode(value, 0)
+    parts: list[bytes] = []
+    _encode((value,), 0, parts.append)
+    encoded = b"".join(parts)
     if len(encoded) > SIZE_MAX:
         raise EncodingError(f"expected an encoding of at most {SIZE_MAX} bytes, got {len(encoded)}")
     return encoded
 
 
-def _encode(value: Value, depth: int) -> bytes:
-    if isinstance(value, str):
-        return _encode_short_text(value) if len(value) < 24 else _encode_text(value)
-    if isinstance(value, bytes):
-        return _head(_BYTES, len(value)) + value
-    if isinstance(value, bool):
-        return _TRUE if value else _FALSE
-    if isinstance(value, int):
-        return _head(_UNSIGNED, value) if value >= 0 else _head(_NEGATIVE, -1 - value)
-    if value is None:
-        return _NULL
-    if depth == DEPTH_MAX:
-        raise EncodingError(f"expected at most {DEPTH_MAX} nested arrays and maps, found more")
-    if isinstance(value, (list, tuple)):
-        items = [_encode(item, depth + 1) for item in value]
-        return _head(_ARRAY, len(items)) + b"".join(items)
-    if isinstance(value, (dict, Mapping)):
-        keys = (_sorted_few_keys if len(value) < 24 else _sorted_keys)(tuple(value))
-        pairs = [encoded + _encode(value[key], depth + 1) for encoded, key in keys]
-        return _head(_MAP, len(pairs)) + b"".join(pairs)
+def _encode(values: Sequence[Any], depth: int, write: Callable[[bytes], None]) -> None:
+    """Write values one after another. Long bytes are not copied before the parts are joined."""
+    for value in values:
+        if isinstance(value, str):
+            write(_encode_short_text(value) if len(value) < 24 else _encode_text(value))
+        elif isinstance(value, bytes):
+            write(_head(_BYTES, len(value)))
+            write(value)
+        elif isinstance(value, bool):
+            write(_TRUE if value else _FALSE)
+        elif isinstance(value, int):
+            write(_head(_UNSIGNED, value) if value >= 0 else _head(_NEGATIVE, -1 - value))
+        elif isinstance(value, Encoded):
+            write(value.data)
+        elif value is None:
+            write(_NULL)
+        elif depth == DEPTH_MAX:
+            raise EncodingError(f"expected at most {DEPTH_MAX} nested arrays and maps, found more")
+        elif isinstance(value, (list, tuple)):
+            write(_head(_ARRAY, len(value)))
+            _encode(value, depth + 1, write)
+        elif isinstance(value, (dict, Mapping)):
+            write(_head(_MAP, len(value)))
+            pairs: list[Value] = []
+            for key in (_sorted_few_keys if len(value) < 24 else _sorted_keys)(tuple(value)):
+                pairs += key, value[key]
+            _encode(pairs, depth + 1, write)
+        else:
+            raise _unencodable(value)
+
+
+def _unencodable(value: object) -> EncodingError:
     found = type(value).__name__
     advice = "; hash an integer instead, of millionths for example" if found == "float" else ""
-    raise EncodingError(
+    return EncodingError(
         f"expected null, bool, int, bytes, str, list, tuple or a mapping, found {found}{advice}"
     )
 
@@ -135,21 +162,32 @@ def _encode_key(key: str) -> bytes:
     return _encode_short_text(key) if len(key) < 24 else _encode_text(key)
 
 
-def _sorted_keys(keys: tuple[str, ...]) -> Sequence[tuple[bytes, str]]:
-    """The keys of a map with their encodings, in the order in which they are written."""
-    return sorted((_encode_key(key), key) for key in keys)
+def _sorted_keys(keys: tuple[str, ...]) -> Sequence[str]:
+    """The keys of a map in the order of their encodings."""
+    return sorted(keys, key=_encode_key)
 
 
 _encode_short_text = lru_cache(SHORT_KEYS_MAX)(_encode_text)
 _sorted_few_keys = lru_cache(_sorted_keys)  # records of one kind have the same keys
 
 
-def decode(data: bytes, *, size_max: int = SIZE_MAX) -> Value:
+@dataclass(slots=True)
+class _Reading:
+    """The state of one call of `decode`."""
+
+    room: int
+    """Arrays and maps that may still follow."""
+    known: KnownItems | None
+    """Items that need not be read again."""
+
+
+def decode(data: bytes, *, size_max: int = SIZE_MAX, known: KnownItems | None = None) -> Value:
     """Return the value that ``data`` is the encoding of.
 
     Args:
         data: One whole encoding and nothing after it.
         size_max: The most bytes to accept.
+        known: A cache of the maps in arrays. Results share them, and must not be changed.
 
     Raises:
         EncodingError: The bytes are not an encoding; names the offset and what was expected.
@@ -159,7 +197,7 @@ def decode(data: bytes, *, size_max: int = SIZE_MAX) -> Value:
     # The readers below never look for the end. Past it a head is an IndexError, and a slice comes
     # out short while the offset after it lies past the end: both are the one case named here.
     try:
-        value, end = _decode(data, 0, 0, [CONTAINERS_MAX])
+        value, end = _decode(data, 0, 0, _Reading(CONTAINERS_MAX, known))
     except IndexError:
         value, end = None, len(data) + 1
     if end > len(data):
@@ -180,11 +218,8 @@ def is_cut_short(data: bytes) -> bool:
     return False
 
 
-def _decode(data: bytes, start: int, depth: int, room: list[int]) -> tuple[Value, int]:
-    """Read the value at an offset; return it and the offset after it.
-
-    ``room`` holds one number: how many arrays and maps there may still be.
-    """
+def _decode(data: bytes, start: int, depth: int, reading: _Reading) -> tuple[Value, int]:
+    """Read the value at an offset; return it and the offset after it."""
     head = data[start]
     major, argument, at = head >> 5, head & 0x1F, start + 1
     if major > _MAP:
@@ -208,26 +243,43 @@ def _decode(data: bytes, start: int, depth: int, room: list[int]) -> tuple[Value
         return -1 - argument, at
     if depth == DEPTH_MAX:
         raise EncodingError(f"offset {start}: expected at most {DEPTH_MAX} nested arrays and maps")
-    room[0] -= 1
-    if room[0] < 0:
+    reading.room -= 1
+    if reading.room < 0:
         raise EncodingError(f"offset {start}: expected at most {CONTAINERS_MAX} arrays and maps")
     if major == _MAP:
-        return _decode_map(data, at, argument, depth + 1, room)
-    return _decode_array(data, at, argument, depth + 1, room)
+        return _decode_map(data, at, argument, depth + 1, reading)
+    return _decode_array(data, at, argument, depth + 1, reading)
 
 
 def _decode_array(
-    data: bytes, at: int, count: int, depth: int, room: list[int]
+    data: bytes, at: int, count: int, depth: int, reading: _Reading
 ) -> tuple[list[Value], int]:
-    items = []
+    items, known = [], reading.known
     for _ in range(count):
-        item, at = _decode(data, at, depth, room)
+        if known is not None and data[at] >> 5 == _MAP:
+            item, at = _decode_once(data, at, depth, reading, known)
+        else:
+            item, at = _decode(data, at, depth, reading)
         items.append(item)
     return items, at
 
 
+def _decode_once(
+    data: bytes, at: int, depth: int, reading: _Reading, known: KnownItems
+) -> tuple[Value, int]:
+    """As `_decode`, for an item that may have been read before."""
+    item, room = known.find(data, at, depth), reading.room
+    if item is not None and item.container_count <= room:
+        reading.room -= item.container_count
+        return item.value, at + len(item.encoding)
+    value, end = _decode(data, at, depth, reading)
+    if end <= len(data) and end - at in ITEM_SIZES:
+        known.keep(KnownItem(data[at:end], value, depth, room - reading.room))
+    return value, end
+
+
 def _decode_map(
-    data: bytes, at: int, count: int, depth: int, room: list[int]
+    data: bytes, at: int, count: int, depth: int, reading: _Reading
 ) -> tuple[dict[str, Value], int]:
     entries: dict[str, Value] = {}
     previous = b""
@@ -244,7 +296,7 @@ def _decode_map(
             if encoded <= previous:
                 raise _refusal(data, at, end, "a key that sorts after the last one")
             previous = encoded
-            entries[key], at = _decode(data, end, depth, room)
+            entries[key], at = _decode(data, end, depth, reading)
     except UnicodeDecodeError:
         raise _refusal(data, at, end, "text in UTF-8") from None
     return entries, at

@@ -21,7 +21,9 @@ EMPTY_ROOT: Final = sha256(b"")
 
 def leaf_hash(data: bytes) -> Digest:
     """Return the hash of a leaf: SHA-256(0x00 || data)."""
-    return Digest(hashlib.sha256(b"\x00" + data).digest())
+    state = hashlib.sha256(b"\x00")
+    state.update(data)
+    return Digest(state.digest())
 
 
 def node_hash(left: Digest, right: Digest) -> Digest:

@@ -6,6 +6,8 @@ greatest fixpoint over the members' quorum sets, never a count.
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
+from itertools import chain
 
 from tclearn.consensus.errors import CertificateError
 from tclearn.consensus.proofs.certificate import (
@@ -22,6 +24,7 @@ from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.possession import POSSESSION_LABEL, check_generated, possession_fields
 from tclearn.crypto.keys.signature import PublicKey
+from tclearn.crypto.once import SEAL_ENTRIES_MAX
 
 from .errors import Violation
 from .format.attestation import attestations
@@ -32,6 +35,7 @@ from .format.notice import SIGNED_WITH_NEW_KEY, MembershipNotice
 from .format.seal import (
     NodeSeal,
     ProposalSeal,
+    VerdictSeal,
     check_vote_kind,
     decides,
     sealed_statement,
@@ -94,6 +98,8 @@ def check_seal(
     yield from _check_proposal(block, judged, value, known, leader)
     yield from _check_attestations(block, known)
     yield from _check_verdicts(block, judged, known)
+    yield from _verdict_signatures(block, known)
+    yield from _check_justified(block, judged, known)
     yield from check_votes(block, value, known)
 
 
@@ -171,25 +177,24 @@ def attesting_key(body: Body, node: NodeId, members: Membership) -> PublicKey | 
     return members.nodes.get(node)
 
 
-def _check_verdicts(
-    block: Block, judged: Digest, known: SealContext
-) -> Iterator[Violation | SignatureCheck]:
-    core = block.core
+def _check_verdicts(block: Block, judged: Digest, known: SealContext) -> Iterator[Violation]:
     for seal in block.seal.verdicts:
         if seal.node not in known.members.nodes:
             yield Violation("UNKNOWN_SIGNER", "a member", seal.node)
             continue
         if seal.candidate not in (judged, NO_CANDIDATE):
             yield Violation("BAD_VERDICT", f"a verdict on {judged.hex()}", seal.candidate.hex())
-        verdict = sealed_verdict(seal, core.slot)
         try:
-            check_reason(verdict)
+            check_reason(seal)
         except Violation as violation:
             yield violation
-        signed: Signed[Statement] = Signed(verdict, seal.node, seal.signature)
-        yield signature_check("BAD_VERDICT_SIGNATURE", signed, known)
-    if core.body is not None:
-        yield from _check_justified(block, judged, known)
+
+
+def _verdict_signatures(block: Block, known: SealContext) -> Iterator[SignatureCheck]:
+    slot, keys, digests = block.core.slot, known.members.nodes, known.members.digests
+    for seal in block.seal.verdicts:
+        if seal.node in keys:
+            yield _verdict_check(seal, slot, known.chain_id, keys[seal.node], digests[seal.node])
 
 
 def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterator[Violation]:
@@ -198,6 +203,8 @@ def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterat
     By the quorum set of the owner, or of one of those whose votes decided: where quorum sets
     differ, a node accepts what a v-blocking set accepts, whatever the verdicts say to itself.
     """
+    if block.core.body is None:
+        return
     rejected = block.core.type is RecordType.REJECTED
     judges = [
         seal.node
@@ -233,7 +240,17 @@ def check_votes(
         known: Who may decide, and who is to be convinced.
         code: What a signature that does not verify is called.
     """
-    said = votes_of(block, value, known)
+    said, keys, digests = votes_of(block, value, known), known.members.nodes, known.members.digests
+    yield from _check_certificate(block, said, known)
+    for seal in block.seal.votes:
+        if (node := seal.node) in said:
+            signer = known.chain_id, keys[node], digests[node]
+            yield _statement_check(code, said[node], node, seal.signature, *signer)
+
+
+def _check_certificate(
+    block: Block, said: Mapping[NodeId, Statement], known: SealContext
+) -> Iterator[Violation]:
     owner, quorum_sets = known.owner, known.members.quorum_sets
     try:
         check_voters([seal.node for seal in block.seal.votes], quorum_sets)
@@ -250,10 +267,6 @@ def check_votes(
             check_vote_kind(seal, known.genesis.protocol)
         except Violation as violation:
             yield violation
-    for seal in block.seal.votes:
-        if seal.node in said:
-            signed = Signed(said[seal.node], seal.node, seal.signature)
-            yield signature_check(code, signed, known)
 
 
 def sealed_statements(
@@ -308,10 +321,30 @@ def votes_of(block: Block, value: Digest, known: SealContext) -> dict[NodeId, St
 def signature_check(code: str, signed: Signed[Statement], known: SealContext) -> SignatureCheck:
     """What has to verify for a node of the genesis to have said this; ``code`` if it does not."""
     node = signed.node
-    label, fields = signing_fields(
-        signed.statement, known.chain_id, node, known.members.digests[node]
-    )
-    return SignatureCheck(code, node, known.members.nodes[node], label, fields, signed.signature)
+    signer = known.chain_id, known.members.nodes[node], known.members.digests[node]
+    return _statement_check.__wrapped__(code, signed.statement, node, signed.signature, *signer)
+
+
+@lru_cache(SEAL_ENTRIES_MAX)  # replicas hold the same votes
+def _statement_check(
+    code: str,
+    statement: Statement,
+    node: NodeId,
+    signature: bytes,
+    chain_id: Digest,
+    key: PublicKey,
+    quorum_set: Digest,
+) -> SignatureCheck:
+    label, fields = signing_fields(statement, chain_id, node, quorum_set)
+    return SignatureCheck(code, node, key, label, fields, signature)
+
+
+@lru_cache(SEAL_ENTRIES_MAX)  # and the same verdicts
+def _verdict_check(
+    seal: VerdictSeal, slot: int, chain_id: Digest, key: PublicKey, quorum_set: Digest
+) -> SignatureCheck:
+    label, fields = signing_fields(sealed_verdict(seal, slot), chain_id, seal.node, quorum_set)
+    return SignatureCheck("BAD_VERDICT_SIGNATURE", seal.node, key, label, fields, seal.signature)
 
 
 def valid_votes(
@@ -345,5 +378,12 @@ def violation_in(
 
     A hospital asks before it appends: what its own audit refuses it does not record.
     """
-    found = check_seal(block, value, known, leader)
+    judged = _candidate_of(block.core)
+    found = chain(
+        _check_proposal(block, judged, value, known, leader),
+        _check_attestations(block, known),
+        _check_verdicts(block, judged, known),
+        _check_justified(block, judged, known),
+        _check_certificate(block, votes_of(block, value, known), known),
+    )
     return next((each for each in found if isinstance(each, Violation)), None)

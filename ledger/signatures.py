@@ -23,8 +23,6 @@ REMEMBERED_MAX = 2048
 
 Outcome = Callable[[], str | None]
 """Waits for a verification; what was found instead of a valid signature, or None."""
-_Claim = tuple[PublicKey, str, Sequence[Value]]
-"""Key, label and fields: all that the validity of a signature depends on."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,15 +79,14 @@ class SignatureVerifier:
         self._pool: Executor | None = None
         if thread_count > 1:
             self._pool = ThreadPoolExecutor(thread_count, thread_name_prefix="verify")
-        self._known: dict[bytes, tuple[_Claim, Outcome]] = {}
+        self._known: dict[bytes, tuple[SignatureCheck, Outcome]] = {}
         self.verified_count = 0
         """Distinct signatures verified."""
 
     def submit(self, check: SignatureCheck) -> Outcome:
         """Verify now, or on another thread; or look up what is known already."""
-        claim = (check.key, check.label, check.fields)  # cheaper to compare than to encode
         known = self._known.get(check.signature)
-        if known is not None and known[0] == claim:
+        if known is not None and (known[0] is check or _claim(known[0]) == _claim(check)):
             return known[1]
         signed = preimage(check.label, check.fields)
         if len(self._known) >= REMEMBERED_MAX:
@@ -101,7 +98,7 @@ class SignatureVerifier:
             outcome: Outcome = lambda: found  # noqa: E731 (a value as a function, like a future's)
         else:
             outcome = self._pool.submit(_verify, check.key, signed, check.signature, context).result
-        self._known[check.signature] = claim, outcome
+        self._known[check.signature] = check, outcome
         return outcome
 
     def invalid(self, check: SignatureCheck) -> str | None:
@@ -119,6 +116,11 @@ class SignatureVerifier:
     ) -> None:
         if self._pool is not None:
             self._pool.shutdown(cancel_futures=True)
+
+
+def _claim(check: SignatureCheck) -> tuple[PublicKey, str, Sequence[Value]]:
+    """All that the validity of a signature depends on; cheaper to compare than to encode."""
+    return check.key, check.label, check.fields
 
 
 def _verify(key: PublicKey, signed: bytes, signature: bytes, context: bytes) -> str | None:

@@ -11,6 +11,7 @@ from typing import Annotated, Any
 
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value
+from tclearn.crypto.once import once_per_object
 
 from .candidate import EndCandidate, ModelCandidate
 from .codec import codec, union
@@ -56,6 +57,7 @@ class _Voted:
 _VOTED = codec(_Voted)
 
 
+@once_per_object(8)
 def candidate_digest(candidate: Candidate) -> Digest:
     """What a verdict is signed over."""
     return digest("tclearn/candidate/v1", CANDIDATE.write(candidate))

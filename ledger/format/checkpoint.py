@@ -13,6 +13,7 @@ another type is kept as it is: a verifier without its key ignores it. Plain Ed25
 tlog-cosignature.
 """
 
+from base64 import b64encode
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -52,7 +53,7 @@ TIMESTAMP_MAX: Final = 2**63 - 1
 """The latest time of a cosignature, in seconds since 1970."""
 _COSIGNATURE_SIZE: Final = 8 + Algorithm.ML_DSA_44.signature_size
 _MESSAGE_LABEL: Final = b"subtree/v1\n\0"
-_DASH: Final = "\u2014 "
+_DASH: Final = "\u2014 ".encode()
 
 
 @dataclass(frozen=True, slots=True)
@@ -195,7 +196,7 @@ def verify_cosignature(
         CheckpointError: It is not.
     """
     _check_cosigning(public_key)
-    _check_known(VerifierKey(name, public_key), cosignature)
+    _check_known(name, key_id(name, public_key), cosignature)
     message = _message(name, checkpoint, cosignature.timestamp)
     try:
         verify(public_key, cosignature.signature, message)
@@ -246,9 +247,10 @@ def format_note(note: Note) -> bytes:
         CheckpointError: There are more than `NOTE_SIZE_MAX`.
     """
     lines = (
-        f"{_DASH}{each.name} {format_base64(each.key_id + each.body)}\n" for each in note.signatures
+        b"%b%b %b\n" % (_DASH, each.name.encode(), b64encode(each.key_id + each.body))
+        for each in note.signatures
     )
-    data = note_text(note) + b"\n" + "".join(lines).encode()
+    data = b"".join([note_text(note), b"\n", *lines])
     check_count("bytes of a note", len(data), 0, NOTE_SIZE_MAX)
     return data
 
@@ -261,27 +263,27 @@ def parse_note(data: bytes) -> Note:
     """
     check_count("bytes of a note", len(data), 0, NOTE_SIZE_MAX)
     try:
-        text = data.decode()
+        data.decode()
     except UnicodeDecodeError as error:
         raise CheckpointError("a note in UTF-8", f"byte {error.start} that is not") from None
     # C2SP signed-note: the text ends at the last empty line.
-    head, separator, tail = text.rpartition("\n\n")
-    if not separator or not tail.endswith("\n"):
+    head, separator, tail = data.rpartition(b"\n\n")
+    if not separator or not tail.endswith(b"\n"):
         raise CheckpointError("a text, an empty line and signature lines", "another form")
-    check_count("signature lines", tail.count("\n"), 1, SIGNATURES_MAX)
-    check_count("lines before the signatures", head.count("\n") + 1, 3, 3 + EXTENSIONS_MAX)
-    origin, size, root, *extensions = head.split("\n")
+    *lines, rest = tail.split(b"\n", SIGNATURES_MAX)
+    check_count("signature lines", len(lines) + rest.count(b"\n"), 1, SIGNATURES_MAX)
+    check_count("lines before the signatures", head.count(b"\n") + 1, 3, 3 + EXTENSIONS_MAX)
+    origin, size, root, *extensions = head.decode().split("\n")
     checkpoint = Checkpoint(
         origin, parse_decimal(size, "a tree size"), parse_digest(root, "a root")
     )
-    lines = tail[:-1].split("\n")
     return Note(checkpoint, tuple(map(_parse_signature, lines)), tuple(extensions))
 
 
-def _parse_signature(line: str) -> Cosignature | OtherSignature:
-    name, separator, encoded = line.removeprefix(_DASH).partition(" ")
+def _parse_signature(line: bytes) -> Cosignature | OtherSignature:
+    name, separator, encoded = line.removeprefix(_DASH).decode().partition(" ")
     if not line.startswith(_DASH) or not separator:
-        raise CheckpointError("a signature line: em dash, name, base64", shown(line))
+        raise CheckpointError("a signature line: em dash, name, base64", shown(line.decode()))
     value = parse_base64(encoded, f"a signature of {shown(name)}")
     signer, body = value[:KEY_ID_SIZE], value[KEY_ID_SIZE:]
     if len(body) != _COSIGNATURE_SIZE:
@@ -323,13 +325,12 @@ def _check_cosigning(public_key: PublicKey) -> None:
         )
 
 
-def _check_known(key: VerifierKey, cosignature: Cosignature) -> None:
-    if cosignature.name != key.name:
-        raise CheckpointError(f"a cosignature by {shown(key.name)}", shown(cosignature.name))
-    if cosignature.key_id != key.key_id:
-        raise CheckpointError(
-            f"the key id {key.key_id.hex()} of {shown(key.name)}", cosignature.key_id.hex()
-        )
+def _check_known(name: str, known_id: bytes, cosignature: Cosignature) -> None:
+    if cosignature.name != name:
+        raise CheckpointError(f"a cosignature by {shown(name)}", shown(cosignature.name))
+    if cosignature.key_id != known_id:
+        expected = f"the key id {known_id.hex()} of {shown(name)}"
+        raise CheckpointError(expected, cosignature.key_id.hex())
 
 
 def _check_signer(name: str, signer: bytes) -> None:

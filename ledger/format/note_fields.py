@@ -73,7 +73,8 @@ def parse_base64(text: str, what: str) -> bytes:
         data = b64decode(text, validate=True)
     except ValueError:
         data = b""
-    if not data or format_base64(data) != text:
+    last_group = data[-(len(data) % 3 or 3) :]  # only it can have spare bits or padding
+    if not data or len(text) != (len(data) + 2) // 3 * 4 or format_base64(last_group) != text[-4:]:
         raise CheckpointError(f"{what} in base64", shown(text))
     return data
 

@@ -12,10 +12,12 @@ from tclearn.consensus.statements import KINDS, REASON_SOUND, Statement, Verdict
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.errors import EncodingError
 from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.once import SEAL_ENTRIES_MAX, once_per_object
 
 from ..errors import Violation
 from .codec import checked, codec, union
 from .scalars import Codec
+from .seal import VerdictSeal
 
 
 def _check_claim(statement: Statement) -> None:
@@ -31,6 +33,7 @@ STATEMENT = checked(_KINDS, _check_claim)
 SIGNED: Codec[Signed[Statement]] = codec(Signed[Annotated[Statement, STATEMENT]])
 
 
+@once_per_object(SEAL_ENTRIES_MAX)  # the signer checks it, and then the receivers
 def check_recordable(statement: Statement) -> None:
     """Check that a statement fits a ledger's limits, before it is counted and recorded.
 
@@ -47,7 +50,7 @@ def check_recordable(statement: Statement) -> None:
         raise Violation("BAD_SCHEMA", "a statement that reads back as it is", "another")
 
 
-def check_reason(verdict: Verdict) -> None:
+def check_reason(verdict: Verdict | VerdictSeal) -> None:
     """Check that a verdict gives a reason for what it says.
 
     Raises:

@@ -242,7 +242,7 @@ class SignState(Guard):
             Violation: ``BAD_SCHEMA`` when the slot or the proposal breaks a limit.
         """
         self._check_floor(slot, "proposal")
-        self._proposed.setdefault(_PROPOSED.read(_PROPOSED.write(_Proposed(slot, proposal))), False)
+        self._proposed.setdefault(_PROPOSED.read({"slot": slot, "proposal": proposal}), False)
 
     def proposals(self, slot: int) -> Sequence[bytes]:
         """What was kept for a slot, in that order."""
@@ -361,7 +361,8 @@ class WitnessState(Guard):
             Violation: ``BAD_SCHEMA`` when the origin, the size or the root breaks a limit.
         """
         self._journal.check_open()
-        seen = _SEEN.read(_SEEN.write(_Seen(origin, size, root)))
+        record: Value = {"origin": origin, "size": size, "root": root}
+        seen = _SEEN.read(record)
         known = self._seen.get(origin)
         if known == seen:
             return
@@ -373,7 +374,7 @@ class WitnessState(Guard):
                 f"found {size} entries and root {root.hex()}"
             )
         with self._journal.changing():
-            self._journal.append(_SEEN.write(seen))
+            self._journal.append(record)
             self._seen[origin] = seen
             self._journal.shrink(len(self._seen), self._records)
 

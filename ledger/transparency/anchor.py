@@ -13,6 +13,7 @@ with the replicas sorted, each once. Whether the signatures of a note are enough
 
 import json
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -36,6 +37,8 @@ _HEX: Final = re.compile(rf"[0-9a-f]{{{2 * DIGEST_SIZE}}}")
 _SHOWN_MAX: Final = 80
 _INSTANCE: Final = "."
 """Comes after the node in the name of a folder; replicas of one node share the name of its log."""
+_ReadNote = Callable[[Any, str], Note]
+"""From the value under ``note`` and the name of its replica."""
 
 
 class AnchorError(LedgerError):
@@ -86,6 +89,7 @@ def format_anchor(anchor: Anchor) -> bytes:
     Raises:
         AnchorError: They could not be read again.
     """
+    replicas = sorted(anchor.replicas, key=lambda each: each.replica)
     value = {
         "format": _FORMAT,
         "chain_id": anchor.chain_id.hex(),
@@ -97,11 +101,13 @@ def format_anchor(anchor: Anchor) -> bytes:
                 "chain_head": each.chain_head.hex(),
                 "note": format_note(each.note).decode(),
             }
-            for each in sorted(anchor.replicas, key=lambda each: each.replica)
+            for each in replicas
         ],
     }
     data = (json.dumps(value, ensure_ascii=False, indent=2) + "\n").encode()
-    parse_anchor(data)
+    _check_size(data)
+    notes = {each.replica: each.note for each in replicas}  # a note always reads back
+    _read_anchor(value, lambda _, name: notes[name])
     return data
 
 
@@ -111,28 +117,33 @@ def parse_anchor(data: bytes) -> Anchor:
     Raises:
         AnchorError: It is none, exceeds a limit, or has a note for another log.
     """
-    top = _map(_load(data), "the anchor", _ANCHOR_KEYS)
+    _check_size(data)
+    return _read_anchor(_load(data), _note)
+
+
+def _read_anchor(value: Any, read_note: _ReadNote) -> Anchor:
+    top = _map(value, "the anchor", _ANCHOR_KEYS)
     if top["format"] != _FORMAT:
         raise _wrong(f"the format {_FORMAT}", top["format"])
     chain_id = _digest(top["chain_id"], "chain_id")
     listed = top["replicas"]
     if type(listed) is not list or not 1 <= len(listed) <= REPLICAS_MAX:
         raise _wrong(f"a list of 1 to {REPLICAS_MAX} replicas", listed)
-    replicas = tuple(_read_replica(each, chain_id) for each in listed)
+    replicas = tuple(_read_replica(each, chain_id, read_note) for each in listed)
     names = [each.replica for each in replicas]
     if names != sorted(set(names)):
         raise _wrong("replicas sorted by name, each once", ", ".join(names))
     return Anchor(chain_id, replicas)
 
 
-def _read_replica(value: Any, chain_id: Digest) -> AnchoredReplica:
+def _read_replica(value: Any, chain_id: Digest, read_note: _ReadNote) -> AnchoredReplica:
     entry = _map(value, "a replica", _REPLICA_KEYS)
     name, size = entry["replica"], entry["size"]
     if type(name) is not str or _REPLICA.fullmatch(name) is None:
         raise _wrong("the name of a replica", name)
     if type(size) is not int or not 1 <= size <= LEAVES_MAX:
         raise _wrong(f"a size of {name} of 1 to {LEAVES_MAX}", size)
-    note = _note(entry["note"], name)
+    note = read_note(entry["note"], name)
     origin = log_origin(chain_id, name.partition(_INSTANCE)[0])
     if note.checkpoint.origin != origin:
         raise _wrong(f"a note of the log {origin}", note.checkpoint.origin)
@@ -152,10 +163,13 @@ def _note(value: Any, name: str) -> Note:
         raise AnchorError(f"the note of {name}: {error}") from None
 
 
-def _load(data: bytes) -> Any:
-    """Decode JSON in UTF-8, without repeated keys."""
+def _check_size(data: bytes) -> None:
     if len(data) > ANCHOR_SIZE_MAX:
         raise AnchorError(f"expected at most {ANCHOR_SIZE_MAX} bytes, found {len(data)}")
+
+
+def _load(data: bytes) -> Any:
+    """Decode JSON in UTF-8, without repeated keys."""
     try:
         return json.loads(data.decode(), object_pairs_hook=_pairs)
     except UnicodeDecodeError:

@@ -12,6 +12,7 @@ from tclearn.crypto.errors import MerkleError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import private_key
 from tclearn.crypto.merkle import leaf_hash
+from tclearn.crypto.merkle_log import MerkleLog
 from tclearn.ledger.format.checkpoint import log_origin, parse_note
 from tclearn.ledger.format.genesis import WITNESS_ALGORITHM
 from tclearn.ledger.format.note_fields import CheckpointError
@@ -27,6 +28,13 @@ CHAIN = sha256(b"chain")
 KEYS = {node: private_key(WITNESS_ALGORITHM, sha256(node.encode())) for node in (A, B, C)}
 LEAVES = [leaf_hash(bytes([number])) for number in range(20)]
 SECOND_US = 1_000_000
+
+
+def log_of(leaves) -> MerkleLog:
+    log = MerkleLog()
+    for leaf in leaves:
+        log.append(leaf)
+    return log
 
 
 class Cosigners:
@@ -47,8 +55,8 @@ class Cosigners:
 
     def head(self, leaves: list[Digest], witness: NodeId = B) -> HeadMessage:
         """A signs its head and asks."""
-        self.cosigners[A].sign_head(leaves, 9 * SECOND_US)
-        message = self.cosigners[A].head_for(witness, leaves)
+        self.cosigners[A].sign_head(log_of(leaves), 9 * SECOND_US)
+        message = self.cosigners[A].head_for(witness, log_of(leaves))
         assert message is not None
         return message
 
@@ -57,7 +65,7 @@ class Cosigners:
         message = self.head(leaves)
         answer = self.cosigners[B].witness(message, 10 * SECOND_US)
         if self.cosigners[A].receive(answer):
-            again = self.cosigners[A].head_for(B, leaves)
+            again = self.cosigners[A].head_for(B, log_of(leaves))
             assert again is not None
             answer = self.cosigners[B].witness(again, 10 * SECOND_US)
             self.cosigners[A].receive(answer)
@@ -82,8 +90,8 @@ def test_a_head_is_kept_with_the_cosignatures_it_has(group: Cosigners) -> None:
 
 def test_a_head_of_the_first_second_says_that_it_is_the_newest(group: Cosigners) -> None:
     """C2SP tlog-cosignature: a timestamp of zero leaves that statement out."""
-    group.cosigners[A].sign_head(LEAVES[:3], 0)
-    message = group.cosigners[A].head_for(B, LEAVES[:3])
+    group.cosigners[A].sign_head(log_of(LEAVES[:3]), 0)
+    message = group.cosigners[A].head_for(B, log_of(LEAVES[:3]))
     assert message is not None
     answer = group.cosigners[B].witness(message, 999_999)
     assert answer.cosignature is not None
@@ -107,7 +115,7 @@ def test_a_log_that_grows_is_cosigned_again(group: Cosigners) -> None:
     group.cosigned(LEAVES[:3])
     answer = group.cosigned(LEAVES[:11])
     assert answer.cosignature is not None
-    assert group.cosigners[A].head_for(B, LEAVES[:11]) is None
+    assert group.cosigners[A].head_for(B, log_of(LEAVES[:11])) is None
 
 
 def test_a_rewritten_log_is_refused(group: Cosigners) -> None:
@@ -153,13 +161,13 @@ def test_a_witness_that_speaks_of_a_longer_log_is_not_asked_before_ours_is_as_lo
 ) -> None:
     """It cosigned the log of a twin, or it lies."""
     owner, answer = group.cosigners[A], group.cosigned(LEAVES[:3])
-    owner.sign_head(LEAVES[:4], 11 * SECOND_US)
+    owner.sign_head(log_of(LEAVES[:4]), 11 * SECOND_US)
     longer = replace(answer, size=6, cosignature=answer.cosignature if cosigned else None)
     assert not owner.receive(longer)
-    assert owner.head_for(B, LEAVES[:4]) is None
-    assert owner.head_for(C, LEAVES[:4]) is not None
-    owner.sign_head(LEAVES[:7], 12 * SECOND_US)
-    assert owner.head_for(B, LEAVES[:7]) is not None
+    assert owner.head_for(B, log_of(LEAVES[:4])) is None
+    assert owner.head_for(C, log_of(LEAVES[:4])) is not None
+    owner.sign_head(log_of(LEAVES[:7]), 12 * SECOND_US)
+    assert owner.head_for(B, log_of(LEAVES[:7])) is not None
 
 
 def test_a_head_that_its_owner_did_not_sign_is_refused(group: Cosigners) -> None:
@@ -172,7 +180,7 @@ def test_a_head_that_its_owner_did_not_sign_is_refused(group: Cosigners) -> None
 
 def test_a_cosignature_of_something_else_is_refused(group: Cosigners) -> None:
     answer = group.cosigned(LEAVES[:3])
-    group.cosigners[A].sign_head(LEAVES[:3], 11 * SECOND_US)
+    group.cosigners[A].sign_head(log_of(LEAVES[:3]), 11 * SECOND_US)
     with pytest.raises(CheckpointError):
         group.cosigners[A].receive(replace(answer, witness=C))
     stranger = replace(answer, witness=NodeId("stranger"))
@@ -181,7 +189,7 @@ def test_a_cosignature_of_something_else_is_refused(group: Cosigners) -> None:
 
 def test_a_cosignature_that_comes_late_changes_nothing(group: Cosigners) -> None:
     answer = group.cosigned(LEAVES[:3])
-    group.cosigners[A].sign_head(LEAVES[:7], 11 * SECOND_US)
+    group.cosigners[A].sign_head(log_of(LEAVES[:7]), 11 * SECOND_US)
     assert not group.cosigners[A].receive(answer)
     note = parse_note((group.folder / A / "checkpoint").read_bytes())
     assert len(note.cosignatures) == 1

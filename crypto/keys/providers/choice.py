@@ -58,9 +58,9 @@ def choose(algorithm: Algorithm, name: str | None = None) -> Provider:
         names = (name,)
     else:
         raise ProviderError(f"expected a provider of {', '.join(_LOADERS)}, found {name!r}")
-    reasons = []
+    reasons, liboqs_path = [], _liboqs_path()
     for candidate in names:
-        provider = _load(candidate)
+        provider = _load_once(candidate, liboqs_path)
         if isinstance(provider, str):
             reasons.append(f"{candidate} is not available: {provider}")
         elif algorithm in provider.algorithms:
@@ -104,10 +104,15 @@ def _candidates(algorithm: Algorithm) -> tuple[str, ...]:
 
 def _load(name: str) -> Provider | str:
     """Return a provider, or the reason why it cannot be used."""
-    if os.environ.get(_INSTALL_PATH) == "":
+    return _load_once(name, _liboqs_path())
+
+
+def _liboqs_path() -> str | None:
+    path = os.environ.get(_INSTALL_PATH)
+    if path == "":
         # liboqs-python reads it itself, and would load a library from the working directory.
         del os.environ[_INSTALL_PATH]
-    return _load_once(name, os.environ.get(_INSTALL_PATH))
+    return path or None
 
 
 @lru_cache(LOADED_MAX)

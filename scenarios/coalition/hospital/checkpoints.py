@@ -33,14 +33,14 @@ class CosigningExchange:
         due = state.ended or state.height % mine.shared.scenario.ledger.checkpoint_every == 0
         if not due or mine.node not in state.logs:
             return ()
-        self._cosigner.sign_head(mine.replica.leaves, mine.shared.now())
+        self._cosigner.sign_head(mine.replica.log, mine.shared.now())
         return (Compute(mine.signing, HEADS, None),)
 
     def ask(self, peers: Sequence[str] | None = None) -> Effects:
         """Send our head to those who have not cosigned it."""
         asked = self._mine.config.peers if peers is None else peers
         heads = (
-            (peer, self._cosigner.head_for(NodeId(hospital_of(peer)), self._mine.replica.leaves))
+            (peer, self._cosigner.head_for(NodeId(hospital_of(peer)), self._mine.replica.log))
             for peer in asked
         )
         return tuple(Post((peer,), head) for peer, head in heads if head is not None)

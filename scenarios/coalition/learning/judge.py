@@ -53,13 +53,11 @@ class Judge:
         first = replace(FIRST_BAR, changes=bar.changes)
         if best_score is None:
             return first
-        found = evaluate(
-            self.plan.model,
-            from_bytes(self.plan.model, file),
-            self.plan.global_set,
-            self.plan.thresholds.score,
+        plan, found = self.plan, self.plan.on_g(file)
+        local = evaluate(plan.model, found.weights, self.local_set, plan.thresholds.score)
+        return replace(
+            self.raised(first, file, found.global_ppm, local), best_global_ppm=best_score
         )
-        return replace(self.raised(first, file, found), best_global_ppm=best_score)
 
     def raised(
         self,

@@ -347,7 +347,9 @@ class InvariantChecker:
 
     def _trained_in(self, slot: int, candidate: ModelCandidate) -> int:
         """The slot in which the updates of a candidate were handed in: hidden ones before it."""
-        recorded = self._recorded.items()
+        if candidate.collection is None:
+            return slot
+        recorded = reversed(self._recorded.items())
         return next((at for at, (value, *_) in recorded if value == candidate.collection), slot)
 
     def _violate(self, invariant: Invariant, reason: str, time_us: int) -> None:

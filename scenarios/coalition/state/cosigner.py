@@ -5,13 +5,14 @@ As a witness, it cosigns only a checkpoint that extends the last cosigned one, a
 disk before it sends the cosignature. Source: C2SP tlog-witness.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from functools import lru_cache
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey, PublicKey
-from tclearn.crypto.merkle import consistency_proof, merkle_root, verify_consistency
+from tclearn.crypto.merkle import verify_consistency
+from tclearn.crypto.merkle_log import MerkleLog
 from tclearn.ledger.format.checkpoint import (
     Checkpoint,
     Cosignature,
@@ -33,8 +34,6 @@ _NO_ROOT = Digest(bytes(32))
 
 _verify_owner = lru_cache(maxsize=256)(verify_cosignature)
 """Every witness verifies the same signature of an owner; the program does it once."""
-_consistency_proof = lru_cache(maxsize=1)(consistency_proof)
-"""An owner asks its witnesses in turn, and most need the same proof."""
 
 
 class Cosigner:
@@ -85,15 +84,15 @@ class Cosigner:
 
     # As the owner of a log
 
-    def sign_head(self, leaves: Sequence[Digest], time_us: int) -> None:
-        """Sign the checkpoint of these leaf hashes, and store it next to the ledger.
+    def sign_head(self, log: MerkleLog, time_us: int) -> None:
+        """Sign the checkpoint of this log, and store it next to the ledger.
 
         Raises:
             StoreError: When it cannot be written.
         """
         self.keep_head()  # the last cosignatures of the head before
         origin = log_origin(self._chain_id, self._node)
-        self._head = Checkpoint(origin, len(leaves), merkle_root(leaves))
+        self._head = Checkpoint(origin, log.size, log.root())
         self._cosignatures = {self._node: self._cosign(self._head, time_us)}
         self._written_count = 0
         self.keep_head()
@@ -113,7 +112,7 @@ class Cosigner:
         signatures = tuple(each for _, each in sorted(self._cosignatures.items()))
         self._store.keep_head(head.size, format_note(Note(head, signatures)))
 
-    def head_for(self, witness: NodeId, leaves: Sequence[Digest]) -> HeadMessage | None:
+    def head_for(self, witness: NodeId, log: MerkleLog) -> HeadMessage | None:
         """What to ask a witness; None before there is a head, or where it would not cosign it.
 
         It has, or it says that it has cosigned a longer log: a twin's, or ours before a crash.
@@ -121,8 +120,8 @@ class Cosigner:
         head, old_size = self._head, self._acknowledged.get(witness, 0)
         if head is None or witness in self._cosignatures or not 0 <= old_size <= head.size:
             return None
-        proof = _consistency_proof(tuple(leaves[: head.size]), old_size) if old_size else []
-        return HeadMessage(self._node, head, self._cosignatures[self._node], old_size, tuple(proof))
+        proof = log.consistency_proof(old_size, head.size) if old_size else ()
+        return HeadMessage(self._node, head, self._cosignatures[self._node], old_size, proof)
 
     def receive(self, answer: CosignatureMessage) -> bool:
         """Take an answer in; whether the witness is to be asked again, from another size.
@@ -168,8 +167,7 @@ class Cosigner:
         if last_size != message.old_size:
             return CosignatureMessage(self._node, head.origin, last_size, None)
         if last_size:
-            proof = list(message.proof)
-            verify_consistency(last_size, head.size, proof, last_root, head.root)
+            verify_consistency(last_size, head.size, message.proof, last_root, head.root)
         self._seen.advance(head.origin, head.size, head.root)
         cosignature = self._cosign(head, time_us)
         return CosignatureMessage(self._node, head.origin, head.size, cosignature)

@@ -20,6 +20,7 @@ from tclearn.ledger.storage.budget import BudgetBook
 from tclearn.ledger.storage.guards import SignState
 from tclearn.ledger.storage.opened_sums import SumState
 from tclearn.ledger.storage.own_updates import OwnUpdates
+from tclearn.ledger.storage.recent_blobs import RecentBlobs
 from tclearn.ledger.storage.record_list import RECORDS_FILE, encode_record_list
 from tclearn.ledger.storage.segments import (
     BUDGET_FILE,
@@ -81,9 +82,8 @@ class Incarnation:
         """Open the ledger and the guards; `runtime.barrier` explains why they are not synced."""
         node, coalition, directory = self.node, self.shared.coalition, self.shared.directory
         store = directory.store(self.config.instance)
-        self.replica = LiveReplica(
-            store, directory.models, coalition.genesis, coalition.first_model.file
-        )
+        blobs = RecentBlobs(directory.models, self.shared.recent_files)
+        self.replica = LiveReplica(store, blobs, coalition.genesis, coalition.first_model.file)
         files.callback(self.replica.close)
         chain_id = self.replica.state.chain_id
         keys = (coalition.keys[node], *coalition.later_keys.get(node, ()))

@@ -14,7 +14,7 @@ from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.format.block import decode_block, encode_block
+from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.codec import codec
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -26,7 +26,6 @@ from tclearn.ledger.format.statement import SIGNED
 from tclearn.ledger.storage.stores import Blobs
 
 from ..wire.messages import Draft, UpdateMessage
-from ..wire.sealing import draft_block
 
 SHOWN_SIZE_MAX = 4 * 1024 * 1024
 """Bytes of all updates that are kept with a proposal. Without them nobody can judge it any more;
@@ -72,7 +71,7 @@ def write_proposal(signed: Signed[Statement], draft: Draft) -> bytes:
         )
         for each in shown
     )
-    return encode(_KEPT.write(_Kept(signed, encode_block(draft_block(draft)), updates)))
+    return encode(_KEPT.write(_Kept(signed, draft.payload, updates)))
 
 
 def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draft]:

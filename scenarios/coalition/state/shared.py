@@ -1,7 +1,7 @@
 """The state that all hospitals of a run share, and the interface of their observer."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Protocol
 
 from tclearn.consensus.statements import Statement
@@ -9,6 +9,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.evidence.judgement import Evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.storage.recent_blobs import RecentFiles
 
 from ...runtime.barrier import Barrier
 from ...runtime.directory import RunStore
@@ -91,3 +92,5 @@ class Shared:
     """How far all go before they begin again."""
     plan: RunPlan
     """What is known of the run from outside: only whether they repeat themselves depends on it."""
+    recent_files: RecentFiles = field(default_factory=RecentFiles)
+    """The newest models and proofs of `directory`."""

@@ -6,6 +6,7 @@ the model or update that travels with it.
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Final
 
 from tclearn.consensus.statements import (
@@ -15,14 +16,22 @@ from tclearn.consensus.statements import (
     ViewChange,
     kind_of,
 )
-from tclearn.crypto.digest import Digest
+from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import encode
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.tensors import tensor_digest
 from tclearn.fl.cohort.review_sums import BlockSums
 from tclearn.ledger.authority import signature_count
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.format.block import Core, core_value, decode_block
+from tclearn.ledger.format.block import (
+    Block,
+    Core,
+    core_bytes,
+    core_hash,
+    decode_block,
+    encode_block,
+)
 from tclearn.ledger.format.body import CANDIDATE, Candidate
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.checkpoint import (
@@ -31,8 +40,9 @@ from tclearn.ledger.format.checkpoint import (
 )
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.data_blocks import DATA_STATEMENT
+from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.notice import EvidenceNotice, Notice
-from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.format.seal import NodeSeal, Seal
 from tclearn.ledger.wire import Checks, Purpose, WireMessage
 
 AHEAD: Final = 2
@@ -51,9 +61,12 @@ BLOCKS_MAX = 32
 """Blocks in one answer to who is behind."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Draft:
-    """What a proposal is about: enough for a receiver to rebuild both values it names."""
+    """What a proposal is about: enough for a receiver to rebuild both values it names.
+
+    All receivers get the same object, so what follows from its fields is computed once.
+    """
 
     core: Core
     """The block if the candidate is accepted."""
@@ -74,7 +87,28 @@ class Draft:
     """Every update of the round, combined or left out, sorted by author, where single ones are
     judged: everybody combines them again."""
 
-    @property
+    @cached_property
+    def block(self) -> Block:
+        """The future block, without the signatures of the vote."""
+        exhibit = sha256(self.file) if isinstance(self.candidate, EvidenceNotice) else None
+        return Block(self.core, Seal(attestations=self.attestations, exhibit=exhibit))
+
+    @cached_property
+    def payload(self) -> bytes:
+        """The encoding of `block`."""
+        return encode_block(self.block)
+
+    @cached_property
+    def reads_back(self) -> bool:
+        """Whether `payload` decodes to `block`; raises `Violation` if it does not decode."""
+        return decode_block(self.payload) == (self.block, core_hash(self.core))
+
+    @cached_property
+    def model_file(self) -> ModelFile:
+        """The digests and size of `file`; raises `TensorFileError` if it is no model."""
+        return ModelFile(sha256(self.file), tensor_digest(self.file), len(self.file))
+
+    @cached_property
     def files(self) -> tuple[bytes, ...]:
         """What goes with the block, each once."""
         named = (self.file, self.total, *self.proofs, *self.pledges)
@@ -85,7 +119,7 @@ class Draft:
         """Bytes on the wire."""
         seals = sum(len(seal.signature) + len(seal.node) for seal in self.attestations)
         updates = sum(each.size_bytes for each in self.handed_in)
-        return len(encode(core_value(self.core))) + sum(map(len, self.files)) + seals + updates
+        return len(core_bytes(self.core)) + sum(map(len, self.files)) + seals + updates
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from typing import TypeVar
 
 from tclearn.consensus.proofs.certificate import decided_value
 from tclearn.consensus.statements import (
@@ -16,11 +17,11 @@ from tclearn.consensus.statements import (
     ViewCommit,
     claimed_quorum_set,
 )
-from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import TensorFileError
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.tensors import tensor_digest
+from tclearn.crypto.once import once_per_object
 from tclearn.ledger import chain
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import (
@@ -28,26 +29,26 @@ from tclearn.ledger.format.block import (
     Core,
     RecordType,
     core_hash,
-    decode_block,
-    encode_block,
     recorded_as,
 )
 from tclearn.ledger.format.body import Candidate, candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.model import ModelFile
-from tclearn.ledger.format.notice import EvidenceNotice
 from tclearn.ledger.format.scalars import TEXT_SIZE_MAX
 from tclearn.ledger.format.seal import (
     ProposalSeal,
     Seal,
     VerdictSeal,
     VoteSeal,
+    verdict_seal,
     vote_seal,
 )
 from tclearn.ledger.membership import RefusedChange
 from tclearn.ledger.state import ChainState
 
 from .messages import Draft
+
+_Entry = TypeVar("_Entry")
 
 
 def absent_core(state: ChainState, timeout_us: int) -> Core:
@@ -60,6 +61,7 @@ def accepted_core(state: ChainState, candidate: Candidate, time_us: int, propose
     return _next_core(state, recorded_as(candidate), candidate, state.voters, time_us, proposer)
 
 
+@once_per_object(4)
 def rejected_core(accepted: Core) -> Core:
     """The same block if the candidate is rejected."""
     return replace(accepted, type=RecordType.REJECTED)
@@ -78,9 +80,8 @@ def check_draft(
     core = draft.core
     if core.time_us > now_us:
         raise Violation("BAD_PROPOSAL", f"a time of at most {now_us} us", str(core.time_us))
-    value = core_hash(core)
-    block = draft_block(draft)
-    if decode_block(encode_block(block)) != (block, value):
+    value, block = core_hash(core), draft.block
+    if not draft.reads_back:
         raise Violation("BAD_PROPOSAL", "a core that reads back as it is", "another")
     try:
         chain.extend(state, block, value)
@@ -90,16 +91,11 @@ def check_draft(
     if core.body != draft.candidate:
         raise Violation("BAD_PROPOSAL", "the candidate that its core names", "another")
     if isinstance(draft.candidate, ModelCandidate):
-        _check_file(draft.candidate.model, draft.file)
+        _check_file(draft.candidate.model, draft)
     expected = (candidate_digest(draft.candidate), value, core_hash(rejected_core(core)))
     if (proposal.candidate, proposal.accepted, proposal.rejected) != expected:
         raise Violation("BAD_PROPOSAL", "the values that its draft leads to", "others")
     return draft
-
-
-def draft_block(draft: Draft) -> Block:
-    """The block to be, with nothing in its seal but what its draft brings."""
-    return Block(draft.core, Seal(attestations=draft.attestations, exhibit=_exhibit(draft)))
 
 
 def refusal_of_change(state: ChainState, core: Core) -> str:
@@ -115,10 +111,10 @@ def refusal_of_change(state: ChainState, core: Core) -> str:
     return ""
 
 
-def _check_file(model: ModelFile, file: bytes) -> None:
+def _check_file(model: ModelFile, draft: Draft) -> None:
     """What is recorded must be there to be audited, rejected or not: the file that is claimed."""
     try:
-        found = ModelFile(sha256(file), tensor_digest(file), len(file))
+        found = draft.model_file
     except TensorFileError as error:
         raise Violation("BAD_PROPOSAL", "a strict safetensors file", str(error)) from None
     if found != model:
@@ -145,59 +141,48 @@ def seal_of(
     accepted = draft is not None and core is draft.core
     proposal: ProposalSeal | None = None
     verdicts: dict[NodeId, VerdictSeal] = {}
-    votes: dict[NodeId, list[Signed[Statement]]] = {}
+    votes: list[VoteSeal] = []
     for signed in statements:
-        node = signed.node
-        match signed.statement:
-            case Proposal() as said:
-                if value in (said.accepted, said.rejected) and proposal is None:
-                    proposal = ProposalSeal(said.accepted, said.rejected, signed.signature)
-            case Verdict() as said:
-                # Of who said two things, the one that led here: a certificate has to show it.
-                led_here = (said.candidate, said.accept) == (judged, accepted)
-                if led_here or (said.candidate in (judged, NO_CANDIDATE) and node not in verdicts):
-                    verdicts[node] = _verdict_seal(said, signed)
-            case said:
-                claimed = claimed_quorum_set(said)
-                if decided_value(said) == value and claimed in (None, quorum_sets[node]):
-                    votes.setdefault(node, []).append(signed)
+        node, said = signed.node, signed.statement
+        if isinstance(said, Verdict):
+            # Of a node with two verdicts, the certificate has to show the one that led here.
+            led_here = said.candidate == judged and said.accept == accepted
+            if led_here or (said.candidate in (judged, NO_CANDIDATE) and node not in verdicts):
+                verdicts[node] = verdict_seal(signed)
+        elif isinstance(said, Proposal):
+            if value in (said.accepted, said.rejected) and proposal is None:
+                proposal = ProposalSeal(said.accepted, said.rejected, signed.signature)
+        elif (vote := vote_seal(signed)) is not None:
+            claimed = claimed_quorum_set(said)
+            if decided_value(said) == value and claimed in (None, quorum_sets[node]):
+                votes.append(vote)
     attested = () if draft is None else draft.attestations
-    exhibit = None if draft is None else _exhibit(draft)
+    exhibit = None if draft is None else draft.block.seal.exhibit
     return Seal(proposal, attested, _by_node(verdicts), _certificate(votes), exhibit)
 
 
-def _exhibit(draft: Draft) -> Digest | None:
-    """The name of the file that goes with an evidence notice."""
-    return sha256(draft.file) if isinstance(draft.candidate, EvidenceNotice) else None
-
-
-def _certificate(votes: Mapping[NodeId, Sequence[Signed[Statement]]]) -> tuple[VoteSeal, ...]:
+def _certificate(votes: Sequence[VoteSeal]) -> tuple[VoteSeal, ...]:
     """One vote of each node: of SCP's the one that says most, of PBFT's those of one view.
 
     Only commits of one view count together, so it is the view that most nodes have committed in.
     """
-    seals = {
-        node: [seal for signed in said if (seal := vote_seal(signed)) is not None]
-        for node, said in votes.items()
-    }
     commits, final = (KINDS[ViewCommit], KINDS[Message]), KINDS[Externalized]
-    views = Counter(
-        seal.said.numbers for each in seals.values() for seal in each if seal.said.kind in commits
-    )
+    views = Counter(seal.said.numbers for seal in votes if seal.said.kind in commits)
     view = max(views, key=lambda numbers: (views[numbers], numbers), default=())
-    chosen = {
-        node: max(
-            (seal for seal in each if seal.said.kind not in commits or seal.said.numbers == view),
-            key=lambda seal: (seal.said.kind == final, seal.said.numbers),
-            default=None,
-        )
-        for node, each in seals.items()
-    }
-    return tuple(seal for _, seal in sorted(chosen.items()) if seal is not None)
+
+    def rank(seal: VoteSeal) -> tuple[bool, tuple[int, ...]]:
+        return seal.said.kind == final, seal.said.numbers
+
+    chosen: dict[NodeId, VoteSeal] = {}
+    for seal in votes:
+        counts = seal.said.kind not in commits or seal.said.numbers == view
+        if counts and (seal.node not in chosen or rank(seal) > rank(chosen[seal.node])):
+            chosen[seal.node] = seal
+    return _by_node(chosen)
 
 
-def _by_node(seals: Mapping[NodeId, VerdictSeal]) -> tuple[VerdictSeal, ...]:
-    return tuple(seal for _, seal in sorted(seals.items()))
+def _by_node(seals: Mapping[NodeId, _Entry]) -> tuple[_Entry, ...]:
+    return tuple(seals[node] for node in sorted(seals))
 
 
 def _next_core(
@@ -219,17 +204,6 @@ def _next_core(
         time_us=time_us,
         proposer=proposer,
         body=candidate,
-    )
-
-
-def _verdict_seal(verdict: Verdict, signed: Signed[Statement]) -> VerdictSeal:
-    return VerdictSeal(
-        node=signed.node,
-        candidate=verdict.candidate,
-        accept=verdict.accept,
-        reason=verdict.reason,
-        scores=verdict.scores,
-        signature=signed.signature,
     )
 
 

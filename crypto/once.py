@@ -1,0 +1,36 @@
+"""A cache for pure functions of immutable objects, by the identity of the objects.
+
+Hospitals in one process receive the same object, and replicas that are read side by side share
+theirs. Identity costs no hashing, and unlike equality it never confuses ``True`` with ``1``.
+"""
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Final, TypeVar
+
+_A = TypeVar("_A")
+_R = TypeVar("_R")
+
+SEAL_ENTRIES_MAX: Final = 2048
+"""A limit for signed entries: those of a block of 600 hospitals, about 7 MiB with ML-DSA-65."""
+
+
+def once_per_object(count_max: int) -> Callable[[Callable[[_A], _R]], Callable[[_A], _R]]:
+    """Remember the results for up to `count_max` objects; exceptions are not remembered."""
+
+    def decorate(function: Callable[[_A], _R]) -> Callable[[_A], _R]:
+        known: dict[int, tuple[_A, _R]] = {}  # holds each object, so that its id is not reused
+
+        @wraps(function)
+        def remembering(argument: _A) -> _R:
+            found = known.get(id(argument))
+            if found is None:
+                found = argument, function(argument)
+                if len(known) >= count_max:
+                    known.clear()
+                known[id(argument)] = found
+            return found[1]
+
+        return remembering
+
+    return decorate

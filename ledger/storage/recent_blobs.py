@@ -1,0 +1,68 @@
+"""Keeps the newest files of a blob store in memory, for the hospitals that share the store.
+
+Each hospital stores and reads the same models and proofs within a slot. Audits read the disk.
+"""
+
+from typing import Final
+
+from tclearn.crypto.digest import Digest
+
+from .stores import Blobs
+
+RECENT_SIZE_MAX: Final = 32 * 2**20
+"""Bytes in memory."""
+RECENT_COUNT_MAX: Final = 512
+"""Files in memory."""
+
+
+class RecentFiles:
+    """The contents that were put into one store last, the oldest first."""
+
+    def __init__(self) -> None:
+        self.contents: dict[Digest, bytes] = {}
+        self.names: dict[bytes, Digest] = {}
+        self._size_bytes = 0
+
+    def add(self, name: Digest, content: bytes) -> None:
+        """Remember a new content, and drop old ones beyond the limits."""
+        self.contents[name], self.names[content] = content, name
+        self._size_bytes += len(content)
+        while self._size_bytes > RECENT_SIZE_MAX or len(self.names) > RECENT_COUNT_MAX:
+            self.drop(next(iter(self.contents)))
+
+    def drop(self, name: Digest) -> None:
+        """Forget a content, if it is here."""
+        content = self.contents.pop(name, None)
+        if content is not None:
+            del self.names[content]
+            self._size_bytes -= len(content)
+
+
+class RecentBlobs:
+    """One writer's `Blobs`: a recent content is hashed and written once, and not read back."""
+
+    def __init__(self, store: Blobs, recent: RecentFiles) -> None:
+        self._store = store
+        self._recent = recent
+
+    def put(self, content: bytes) -> Digest:
+        """Keep a content and return its digest."""
+        name = self._recent.names.get(content)
+        if name is None:
+            name = self._store.put(content)
+            self._recent.add(name, content)
+        return name
+
+    def get(self, name: Digest) -> bytes:
+        """The content of a digest; raises `BlobError` if it is missing."""
+        content = self._recent.contents.get(name)
+        return self._store.get(name) if content is None else content
+
+    def seal(self, key: bytes) -> None:
+        """Encrypt new files with this key, if the store is encrypted."""
+        self._store.seal(key)
+
+    def forget(self, name: Digest) -> None:
+        """Remove a content that no record names."""
+        self._recent.drop(name)
+        self._store.forget(name)
