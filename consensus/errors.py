@@ -16,8 +16,8 @@ class CertificateError(ConsensusError):
 
 
 class ProtocolError(ConsensusError):
-    """A protocol's node was driven outside its contract by its own shell."""
+    """The shell drove a node outside its contract."""
 
 
 class InvariantError(ConsensusError):
-    """A protocol's node reached a state that its own rules exclude: a bug of ours."""
+    """A node reached a state that its own rules exclude: a bug in the protocol."""

@@ -49,12 +49,13 @@ from .quorums.masks import Trust
 from .statements import NO_CANDIDATE, REASON_DEADLINE, Judging, Proposal, Statement, Verdict
 
 PROPOSAL_TIMER = "proposal"
-"""Runs out when no candidate arrived in time."""
+"""Expires when no candidate arrived in time."""
 VERDICT_TIMER = "verdict"
-"""Runs out when the verdicts did not justify any outcome in time."""
+"""Expires when the verdicts did not justify any outcome in time."""
 FACES_MAX = 8
-"""How many contradicting proposals, and verdicts of one node, are counted; a correct node says one
-of each. A verdict on what somebody else judged alike is always counted."""
+"""The limit on contradictory proposals, and on verdicts of one node, that are counted; a correct
+node signs one of each. A verdict that agrees with a counted verdict of another node always counts.
+"""
 
 _JUDGING = frozenset(get_args(Judging))
 _Judgement = tuple[Digest, bool]
@@ -63,7 +64,7 @@ _Judgement = tuple[Digest, bool]
 
 @dataclass(frozen=True, slots=True)
 class Timeouts:
-    """How long a node waits for what others have to do before an outcome is justified."""
+    """A node's deadlines for the proposal and for the verdicts."""
 
     proposal_us: int
     """For the leader's candidate, in simulated microseconds from the opening of the slot."""
@@ -73,22 +74,22 @@ class Timeouts:
 
 @dataclass(slots=True)
 class _Slot:
-    """What a node knows of the open slot's candidate."""
+    """A node's state for the candidate of the open slot."""
 
     slot: int
     leader: NodeId
     absent: Digest
     proposals: list[Proposal] = field(default_factory=list)
-    """In the order in which they came; the first one is judged."""
+    """In order of arrival; only the first is validated."""
     verdicts: dict[NodeId, list[Verdict]] = field(default_factory=dict)
     judges: dict[_Judgement, int] = field(default_factory=dict)
     too_late: bool = False
     justified: set[Digest] = field(default_factory=set)
     shown: set[Digest] = field(default_factory=set)
-    """Values whose grounds this node has shown to all."""
+    """Values whose supporting verdicts this node has relayed."""
 
     def outcomes(self) -> Iterator[tuple[Digest, Proposal, _Judgement]]:
-        """Each value that was proposed, by which proposal, and the verdict that justifies it."""
+        """Yield each proposed value with its proposal and the verdict that would justify it."""
         for proposal in self.proposals:
             yield proposal.accepted, proposal, (proposal.candidate, True)
             yield proposal.rejected, proposal, (proposal.candidate, False)
@@ -107,7 +108,7 @@ class JudgingNode:
         self._open: _Slot | None = None
 
     def step(self, event: Input, /) -> tuple[Output, ...]:
-        """Take one input in and return what the shell is to do, in order.
+        """Process one input, and return the outputs for the shell in order.
 
         Raises:
             ProtocolError: When the shell opens a slot out of turn or speaks before any is open.
@@ -147,7 +148,7 @@ class JudgingNode:
         return (timer, *self._agreement.step(event))
 
     def _recall(self, slot: _Slot, event: Recall) -> tuple[Output, ...]:
-        """Take up where this node stopped: what it said stands, and is said again."""
+        """Resume after a crash: the node's earlier statements remain valid, and are sent again."""
         said_again: list[Output] = []
         others: list[Statement] = []
         for statement in event.statements:
@@ -238,7 +239,7 @@ class JudgingNode:
         alike = slot.judges.get(judgement, 0)
         if alike & self._trust.bits[sender] or (len(said) >= FACES_MAX and not alike):
             return accusation
-        # What was signed counts, whatever else its signer says: else a faulty node could justify a
+        # Every signed verdict counts, also a contradictory one: else a faulty node could justify a
         # value at some of us only.
         self._take(slot, sender, verdict)
         if not self._suffice(slot, judgement):
@@ -254,7 +255,7 @@ class JudgingNode:
         return SetTimer(slot.slot, VERDICT_TIMER, self._timeouts.verdict_us)
 
     def _justify(self, slot: _Slot) -> tuple[Output, ...]:
-        """Tell the agreement what has become justified, once this node has judged for itself."""
+        """Pass newly justified values to the agreement, once this node has its own verdict."""
         if self._node not in slot.verdicts:
             return ()
         new = tuple(self._newly_justified(slot))
@@ -265,7 +266,7 @@ class JudgingNode:
         return tuple(outputs)
 
     def _newly_justified(self, slot: _Slot) -> Iterator[Digest]:
-        """The further values that the verdicts held justify, by this node's own quorum set."""
+        """The new values that the verdicts justify under this node's own quorum set."""
         known = slot.justified
         if slot.absent not in known and (
             slot.too_late or self._suffice(slot, (NO_CANDIDATE, False))
@@ -276,14 +277,14 @@ class JudgingNode:
                 yield value
 
     def _suffice(self, slot: _Slot, judgement: _Judgement) -> bool:
-        """Whether those who judge so are a quorum that accepts, or a blocking set that rejects."""
+        """Whether a quorum accepts with this verdict, or a blocking set rejects with it."""
         judges = slot.judges.get(judgement, 0)
         _, accept = judgement
         test = self._trust.convinces if accept else self._trust.blocks
         return test(self._node, judges)
 
     def _show(self, slot: _Slot) -> tuple[Output, ...]:
-        """Say this node's verdict again, with what justifies the values that it may decide."""
+        """Resend this node's verdict, with the statements that justify its values."""
         grounds: list[tuple[NodeId, Judging]] = []
         for value, proposal, judgement in slot.outcomes():
             if value in slot.justified and value not in slot.shown:
@@ -305,5 +306,5 @@ class JudgingNode:
 
 
 def _accuse(node: NodeId, said: Sequence[Statement], statement: Statement) -> tuple[Output, ...]:
-    """An accusation, if a node has said another statement of this kind before."""
+    """An accusation, if the node has signed another statement of this kind before."""
     return (Accuse(node, said[0], statement),) if said else ()

@@ -7,7 +7,7 @@ from tclearn.crypto.keys.identity import NodeId, natural
 
 
 def may_lead(nodes: Iterable[NodeId], excluded: Collection[NodeId]) -> Sequence[NodeId]:
-    """The nodes that take turns: those that are not excluded; where everybody is, all of them."""
+    """The nodes that take turns: those that are not excluded, or all if all are excluded."""
     ordered = _in_turn(tuple(nodes))
     if not excluded:
         return ordered
@@ -15,12 +15,12 @@ def may_lead(nodes: Iterable[NodeId], excluded: Collection[NodeId]) -> Sequence[
 
 
 def leader_of(slot: int, nodes: Iterable[NodeId]) -> NodeId:
-    """Who may propose in a slot: the nodes take turns in the natural order of their names."""
+    """The leader of a slot: the nodes take turns in the natural order of their names."""
     ordered = _in_turn(tuple(nodes))
     return ordered[(slot - 1) % len(ordered)]
 
 
 @lru_cache(maxsize=64)
 def _in_turn(nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
-    """The natural order, kept: every node asks for it in every slot and view."""
+    """The natural order, cached: every node needs it in every slot and view."""
     return tuple(sorted(nodes, key=natural))

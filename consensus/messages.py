@@ -30,20 +30,20 @@ class Begin:
     absent: Digest
     """The value decided if no candidate arrives."""
     previous: Digest
-    """Something that the slots before decided, the same at every node: the seed of the lots."""
+    """A digest that earlier slots decided, equal at every node: the seed of leader election."""
     excluded: frozenset[NodeId] = frozenset()
-    """Nodes that lead nothing here: no view, no round of nomination. They still vote."""
+    """Nodes that may lead no view and no nomination round in this slot. They still vote."""
 
 
 @dataclass(frozen=True, slots=True)
 class Recall:
-    """What this node signed in the open slot before it stopped.
+    """The statements that this node signed in the open slot before a crash.
 
-    Given after `Begin`; a proposal once what it was about is there again.
+    It follows `Begin`. A proposal is recalled only once its candidate is available again.
     """
 
     statements: tuple[Statement, ...]
-    """Its own, of each kind the last, in the order in which they were signed."""
+    """The last statement of each kind, in the order of signing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +62,7 @@ class Propose:
 
 @dataclass(frozen=True, slots=True)
 class Justified:
-    """A value may be decided from now on, by this node's own quorum set. Never taken back."""
+    """A value may be decided from now on, under this node's own quorum set. This is permanent."""
 
     slot: int
     """The open slot."""
@@ -72,7 +72,7 @@ class Justified:
 
 @dataclass(frozen=True, slots=True)
 class Learn:
-    """A quorum set that some node claims; the shell has it from whoever does."""
+    """A quorum set that some node claims."""
 
     quorum_set: QuorumSet
     """The set itself; statements name its digest."""
@@ -85,7 +85,6 @@ class Receive:
     sender: NodeId
     """The node that signed it."""
     statement: Statement
-    """What was signed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,17 +114,16 @@ class TimerExpired:
 
 
 AgreementInput = Begin | Recall | Justified | Learn | Receive | TimerExpired
-"""What an agreement takes in."""
+"""An input of an agreement."""
 Input = AgreementInput | Propose | Validated
-"""What a node takes in."""
+"""An input of a node."""
 
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """Sign this statement of ours and keep it, before anything of it is sent."""
+    """Sign this node's statement and write it to disk, before it is sent."""
 
     statement: Statement
-    """What this node says."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,24 +133,24 @@ class Broadcast:
     statement: Statement
     """A statement recorded before."""
     supporting: tuple[tuple[NodeId, Statement], ...] = ()
-    """Statements of others, received before, that the receivers are to take in first."""
+    """Received statements of other nodes, which the receivers process first."""
 
 
 @dataclass(frozen=True, slots=True)
 class SetTimer:
-    """Wake this node later in simulated time; replaces the timer of this name, if one runs."""
+    """Wake this node later in simulated time; replaces a running timer of the same name."""
 
     slot: int
     """The slot to name in `TimerExpired`."""
     timer: str
-    """The name to give back."""
+    """The name in `TimerExpired`."""
     delay_us: int
     """Microseconds from now."""
 
 
 @dataclass(frozen=True, slots=True)
 class CancelTimer:
-    """Forget the timer of this name, if one runs."""
+    """Cancel the timer of this name, if one runs."""
 
     slot: int
     """The slot it was set in."""
@@ -182,7 +180,7 @@ class Externalize:
 
 @dataclass(frozen=True, slots=True)
 class Accuse:
-    """Two statements of one node contradict each other (TCLearn's threat: a node of two faces)."""
+    """A node has equivocated: two of its statements contradict each other."""
 
     node: NodeId
     """The node that signed both."""
@@ -194,10 +192,10 @@ class Accuse:
 
 @dataclass(frozen=True, slots=True)
 class Reject:
-    """A statement was not taken in, and why."""
+    """A statement was ignored as invalid."""
 
     sender: NodeId
-    """Who signed it."""
+    """Its signer."""
     reason: str
     """One sentence for the trace."""
 
@@ -206,22 +204,22 @@ Output = Record | Broadcast | SetTimer | CancelTimer | AskValidation | Externali
 
 
 class Agreement(Protocol):
-    """Decides on opaque values: a pure machine from one input to the effects it wants, in order."""
+    """Decides on opaque values: a pure state machine from one input to ordered outputs."""
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
-        """Take one input in and return what the shell is to do."""
+        """Process one input, and return the outputs for the shell."""
         ...
 
 
 class Restorable(Agreement, Protocol):
-    """An agreement that can be set back to where it stood before."""
+    """An agreement that can be restored to an earlier state."""
 
     def snapshot(self) -> Hashable:
-        """Where it stands. Two with equal snapshots do the same from then on."""
+        """The state. Two machines with equal snapshots behave the same from then on."""
         ...
 
     def restore(self, snapshot: Any, /) -> None:
-        """Stand where a machine of the same node stood when it gave this snapshot."""
+        """Return to the state of a snapshot of the same node."""
         ...
 
 
@@ -229,5 +227,5 @@ class Node(Protocol):
     """A hospital's whole side of consensus: judging, around an agreement."""
 
     def step(self, event: Input, /) -> tuple[Output, ...]:
-        """Take one input in and return what the shell is to do."""
+        """Process one input, and return the outputs for the shell."""
         ...

@@ -29,12 +29,7 @@ class AuthorityNode:
     """One node's side: an agreement, see `consensus.messages`."""
 
     def __init__(self, node: NodeId, trust: Trust, authority: NodeId) -> None:
-        """Wrap the count.
-
-        Args:
-            node: This node.
-            trust: Of the quorum sets of `trusting_only`.
-            authority: The certifying node, one of them.
+        """Make a node; `trust` holds the quorum sets of `trusting_only` for the authority.
 
         Raises:
             ProtocolError: When the authority is not one of the nodes.
@@ -45,7 +40,7 @@ class AuthorityNode:
         self._count = MajorityNode(node, trust)
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
-        """Take one input in and return what the shell is to do, in order.
+        """Process one input, and return the outputs for the shell in order.
 
         Raises:
             ProtocolError: When the shell opens a slot out of turn or speaks before any is open.
@@ -55,9 +50,9 @@ class AuthorityNode:
         return self._count.step(event)
 
     def snapshot(self) -> Snapshot:
-        """Where the count stands."""
+        """The state of the count."""
         return self._count.snapshot()
 
     def restore(self, snapshot: Snapshot, /) -> None:
-        """Count on from there."""
+        """Return to the state of a snapshot."""
         self._count.restore(snapshot)

@@ -36,7 +36,7 @@ from ..quorums.masks import Trust
 from ..statements import Vote
 
 VALUES_MAX = 1000
-"""Values beyond which second votes are counted only for what somebody else voted for."""
+"""Beyond this many values, a second vote counts only for a value that another node voted for."""
 
 
 Snapshot = tuple[int, frozenset[tuple[NodeId, Vote]], frozenset[tuple[Digest, int]], Digest | None]
@@ -45,7 +45,7 @@ Snapshot = tuple[int, frozenset[tuple[NodeId, Vote]], frozenset[tuple[Digest, in
 
 @dataclass(slots=True)
 class _Slot:
-    """What a node knows of the votes of the open slot."""
+    """A node's state for the votes of the open slot."""
 
     slot: int
     votes: dict[NodeId, Vote] = field(default_factory=dict)
@@ -62,7 +62,7 @@ class MajorityNode:
         self._open: _Slot | None = None
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
-        """Take one input in and return what the shell is to do, in order.
+        """Process one input, and return the outputs for the shell in order.
 
         Raises:
             ProtocolError: When the shell opens a slot out of turn or speaks before any is open.
@@ -115,11 +115,11 @@ class MajorityNode:
         accusation = Accuse(sender, first, vote)
         if len(slot.voters) >= VALUES_MAX and not alike:
             return (accusation,)
-        # A quorum is what was signed: else who votes twice keeps a decision from some of us.
+        # Every signed vote counts: else a node that votes twice could keep some from deciding.
         return (accusation, *self._count(slot, sender, vote))
 
     def _count(self, slot: _Slot, voter: NodeId, vote: Vote) -> tuple[Output, ...]:
-        """Take a vote in; decide if a quorum of equal votes convinces this node."""
+        """Count a vote, and decide if a quorum of equal votes convinces this node."""
         slot.votes.setdefault(voter, vote)
         voters = slot.voters.get(vote.value, 0) | self._trust.bits[voter]
         slot.voters[vote.value] = voters
@@ -129,7 +129,7 @@ class MajorityNode:
         return (Externalize(slot.slot, vote.value),)
 
     def snapshot(self) -> Snapshot:
-        """Where the count stands.
+        """The state of the count.
 
         Raises:
             ProtocolError: Before any slot is open.
@@ -141,6 +141,6 @@ class MajorityNode:
         return slot.slot, votes, voters, slot.decided
 
     def restore(self, snapshot: Snapshot, /) -> None:
-        """Count on from there."""
+        """Return to the state of a snapshot."""
         slot, votes, voters, decided = snapshot
         self._open = _Slot(slot, dict(votes), dict(voters), decided)

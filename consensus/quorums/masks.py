@@ -22,13 +22,13 @@ class SliceMask:
     """A quorum set as bit masks."""
 
     threshold: int
-    """How many entries make a slice."""
+    """The number of entries in a slice."""
     validators: int
     """Nodes named directly, one bit each, each an entry; nodes that are not known have no bit."""
     inner_sets: tuple["SliceMask", ...]
     """Nested sets, each an entry."""
     blocking: int
-    """How many entries block: entries - threshold + 1, counting the unknown ones."""
+    """The number of entries that block: entries - threshold + 1, counting the unknown ones."""
 
 
 def is_slice(mask: SliceMask, members: int) -> bool:
@@ -58,7 +58,7 @@ def is_blocking(mask: SliceMask, members: int) -> bool:
 
 
 def names_each_once(mask: SliceMask) -> bool:
-    """Whether no node stands in two places, so that one more node fills one more entry at most."""
+    """Whether no node appears twice, so that one more node satisfies at most one more entry."""
     return sum(_places(mask)) == _everyone(mask)
 
 
@@ -78,10 +78,8 @@ def _everyone(mask: SliceMask) -> int:
 def greatest_quorum_mask(members: int, claims: Iterable[tuple[SliceMask, int]]) -> int:
     """The largest quorum inside ``members``: 0 if there is none.
 
-    Args:
-        members: Bits of the nodes that pass the filter.
-        claims: Each quorum set that is claimed, with the bits of the nodes that claim it; a node
-            in no claim is never satisfied.
+    `claims` has each claimed quorum set with the bits of the nodes that claim it. A node in no
+    claim is never satisfied.
     """
     held = [(mask, nodes & members) for mask, nodes in claims if nodes & members]
     while True:
@@ -98,11 +96,7 @@ class Trust:
     """The quorum sets that a coalition's nodes declare, and the numbers of the nodes."""
 
     def __init__(self, quorum_sets: QuorumSets) -> None:
-        """Compile the declared quorum sets.
-
-        Args:
-            quorum_sets: One for each node of the coalition.
-        """
+        """Compile the quorum sets, one for each node of the coalition."""
         self.nodes: Sequence[NodeId] = tuple(sorted(quorum_sets))
         """Every node; its position is the number of its bit."""
         self.bits: Mapping[NodeId, int] = {node: 1 << i for i, node in enumerate(self.nodes)}

@@ -17,19 +17,19 @@ from ..scenario.scenario import Scenario
 from .splitting import Splitting, convinced, divided_by, minimum_splitting
 
 _TELLS_SLICES = "scp"
-"""The protocol whose statements say whom their sender trusts."""
+"""The protocol whose statements announce their sender's quorum set."""
 
 
 @dataclass(frozen=True, slots=True)
 class SplitPlan:
-    """How a split is carried out."""
+    """The faults that carry out a split."""
 
     needed: int | None
-    """How many hospitals must lie for a fork; None if no number is enough."""
+    """The number of Byzantine hospitals that a fork needs; None if no number suffices."""
     liars: tuple[NodeId, ...]
-    """Who is twinned."""
+    """The hospitals that get a twin."""
     faults: tuple[Fault, ...]
-    """The twins, the lies and the cut."""
+    """The twins, the false quorum sets and the partition."""
     reason: str
     """One sentence: why it forks, or why the bound forbids that."""
 
@@ -56,7 +56,7 @@ def plan_split(quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool) -
 def plan_split_by(
     liars: Collection[NodeId], quorum_sets: QuorumSets, *, deletion: bool
 ) -> SplitPlan:
-    """Plan the attack of given liars; where they cannot split the others they do what they can.
+    """Plan the attack of given liars; if they cannot fork the others, they still try.
 
     Raises:
         SimulationError: It takes too long to find out whether they can.
@@ -104,7 +104,7 @@ def carried_out(
 
 
 def _walls(partition: Partition, from_round: int) -> Iterator[Firewall]:
-    """What stops the messages of some rounds between the groups, in both directions."""
+    """The firewalls that stop the messages of some rounds between the groups, both ways."""
     for senders, receivers in permutations(partition.groups, 2):
         yield Firewall(
             kind="firewall",
@@ -117,10 +117,10 @@ def _walls(partition: Partition, from_round: int) -> Iterator[Firewall]:
 
 
 def _lies(quorum_sets: QuorumSets, found: Splitting) -> list[Slices]:
-    """What each liar says of whom it trusts, if its own quorum set is not satisfied on both sides.
+    """The false quorum set of each liar whose own is not satisfied on both sides.
 
-    It claims to need one hospital of either side: so each of its instances goes along with the side
-    on which it is. Who trusted itself alone would decide at once, before anybody heard of it.
+    The liar claims to need one hospital of either side, so each of its instances follows the side
+    that it is on. A liar that trusted only itself would decide before any peer heard of it.
     """
     liars = found.liars
     there = [convinced(side, liars, quorum_sets, deletion=True) for side in found.sides]

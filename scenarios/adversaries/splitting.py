@@ -44,9 +44,9 @@ class Splitting:
     """A smallest set of liars that can split the others, and the two sides."""
 
     liars: frozenset[NodeId]
-    """S; empty where the quorum sets do not even intersect."""
+    """The set S; empty if the quorum sets do not intersect anyway."""
     sides: tuple[frozenset[NodeId], frozenset[NodeId]]
-    """Everybody else, each on one side."""
+    """All other hospitals, each on one side."""
 
 
 def minimum_splitting(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting | None:
@@ -61,7 +61,7 @@ def minimum_splitting(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting |
     if len(quorum_sets) <= SEARCH_MAX:
         return search(quorum_sets, deletion=deletion)
     found = analysed(quorum_sets)
-    # What splits without deletion also splits with it: where both do, the smallest is the same.
+    # A set that splits without deletion also splits with it; the smallest is then the same.
     if (
         found is None
         or deletion
@@ -75,9 +75,9 @@ def minimum_splitting(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting |
 
 
 def analysed(quorum_sets: QuorumSets) -> Splitting | None:
-    """Ask the analysis of quorum sets for a smallest splitting set, under deletion.
+    """Ask the quorum analysis for a smallest splitting set, under deletion.
 
-    Its own search is asked, never a solver, and for a number of steps, not of seconds: the answer
+    It uses the built-in search with a limit on steps, never a solver or a time limit, so the answer
     is the same on every machine.
 
     Raises:
@@ -121,7 +121,7 @@ def closed_form(quorum_sets: QuorumSets) -> Splitting | None:
     else:
         return None
     liars, first, second = parts
-    # Whoever is in no quorum set is on either side.
+    # A node in no quorum set may be on either side.
     half = len(others) // 2
     sides = (frozenset([*first, *others[:half]]), frozenset([*second, *others[half:]]))
     return Splitting(frozenset(liars), sides) if all(sides) else None
@@ -138,15 +138,15 @@ def _is_even(quorum_set: QuorumSet) -> bool:
 
 
 def _divided(entries: Sequence[NodeId], threshold: int) -> _Parts:
-    """Share out a flat set: the last 2T - n lie, the others are two equal sides."""
+    """Divide a flat set: the last 2T - n lie, and the others form two equal sides."""
     liar_count = max(0, 2 * threshold - len(entries))
     honest = entries[: len(entries) - liar_count]
-    # In turn, so that leaders who follow each other stand on different sides.
+    # Alternately, so that consecutive leaders are on different sides.
     return entries[len(honest) :], honest[::2], honest[1::2]
 
 
 def _divided_organisations(quorum_set: QuorumSet) -> _Parts:
-    """Share out organisations: the last 2T - N are divided inside, the others stay whole."""
+    """Divide organisations: the last 2T - N are split inside, and the others stay whole."""
     organisations = sorted(sorted(each.validators) for each in quorum_set.inner_sets)
     shared_count = max(0, 2 * quorum_set.threshold - len(organisations))
     whole = organisations[: len(organisations) - shared_count]
@@ -161,10 +161,10 @@ def _divided_organisations(quorum_set: QuorumSet) -> _Parts:
 
 
 def search(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting | None:
-    """Try every set in order of its size, and every division of the rest.
+    """Try every set in order of size, and every division of the rest.
 
-    Of the smallest sets one is taken whose liars need not lie about whom they trust, if there is
-    one: verdicts are counted by what was declared.
+    Among the smallest sets, one whose liars need no false quorum sets is preferred, because
+    verdicts are counted by the declared ones.
     """
     found = next(_by_size(quorum_sets, deletion=deletion), ())
     for each in found if deletion else ():
@@ -247,7 +247,7 @@ def splits(
     *,
     deletion: bool,
 ) -> bool:
-    """Whether a quorum convinces somebody on one side, if all there and the liars agree."""
+    """Whether each side, together with the liars, contains a quorum of one of its members."""
     return bool(convinced(side, liars, quorum_sets, deletion=deletion))
 
 
@@ -258,7 +258,7 @@ def convinced(
     *,
     deletion: bool,
 ) -> Sequence[NodeId]:
-    """Who is convinced on one side, if all there and the liars agree; sorted."""
+    """The members of one side that have a quorum in that side and the liars, sorted."""
     sets = dict(quorum_sets)
     if deletion:
         sets |= {liar: QuorumSet(1, (liar,)) for liar in liars}

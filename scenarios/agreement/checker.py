@@ -21,7 +21,7 @@ _COMMITS = (Confirm, Externalized)
 """Kinds that accept a commit."""
 
 SLOTS_KEPT_MAX = 1000
-"""Slots whose statements are kept, for whoever investigates a fork."""
+"""The number of slots whose statements are kept for the analysis of a fork."""
 
 
 _HELD: Mapping[Property, str] = {
@@ -57,24 +57,20 @@ class Checker:
         slots: int,
         done: Callable[[], None],
     ) -> None:
-        """Watch from the start.
+        """Watch a trial of this many `slots`.
 
-        Args:
-            honest: Instances that follow the protocol.
-            required: Instances that have to decide.
-            watched: Instances whose decisions the trial waits for: those, and perhaps more.
-            alone: Instances that are a quorum by themselves.
-            slots: How many slots there are.
-            done: Called once all that are watched have decided all slots.
+        The `required` instances must decide. The trial waits for the `watched` ones, a superset,
+        and calls `done` when they have decided all slots. An instance in `alone` is a quorum by
+        itself.
         """
         self.honest = honest
         """Instances that follow the protocol."""
         self.said_by: dict[int, dict[str, list[Statement]]] = {}
-        """By slot and instance, everything that was signed."""
+        """All signed statements, by slot and instance."""
         self.forks: list[Fork] = []
         """The first fork of each slot that has one."""
         self.inconsistent: set[NodeId] = set()
-        """Honest hospitals that signed what convicts them."""
+        """Honest hospitals that signed contradictory statements."""
         self._held: dict[str, list[tuple[int, int | None]]] = {}
         self._waiting = set(required)
         self._watched = set(watched)
@@ -90,20 +86,14 @@ class Checker:
         self._violations: dict[Property, Finding] = {}
 
     def held(self, instance: str, slot: int, *, held: bool) -> None:
-        """Ask nothing of an instance in the slots in which an adversary holds it.
-
-        Args:
-            instance: The instance.
-            slot: The first slot in which it is held, or the last one.
-            held: Whether it is held from now on.
-        """
+        """Exempt an instance while it is corrupted: from `slot` on, or until `slot` if released."""
         if held:
             self._held.setdefault(instance, []).append((slot, None))
         else:
             self._held[instance][-1] = self._held[instance][-1][0], slot
 
     def wait_for(self, required: Set[str], watched: Set[str]) -> None:
-        """Wait for others from now on: see the arguments of the class."""
+        """Replace the required and the watched instances."""
         done = {instance for slot, instance in self._decisions if slot == self._slots}
         self._waiting, self._watched = set(required) - done, set(watched) - done
         if not self._watched:
@@ -122,7 +112,7 @@ class Checker:
             self._justified.add((slot, value))
 
     def said(self, instance: str, statement: Statement, time_us: int) -> None:
-        """Judge what an instance signed."""
+        """Check a statement that an instance signed."""
         if isinstance(statement, Prepare) and statement.commit_counter:
             self._prepared.add((statement.slot, statement.ballot.value))
         before = self._statements(instance, statement.slot)
@@ -138,13 +128,13 @@ class Checker:
         before.append(statement)
 
     def lied(self, instance: str, statement: Statement) -> None:
-        """Note what an instance sent in the place of what its node said."""
+        """Note a statement that an instance sent instead of its node's."""
         before = self._statements(instance, statement.slot)
         if statement not in before:
             before.append(statement)
 
     def decided(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
-        """Judge a decision."""
+        """Check a decision."""
         if not self._follows(instance, slot):
             return
         before = self._decisions.setdefault((slot, instance), value)
@@ -165,11 +155,7 @@ class Checker:
                 self._done()
 
     def findings(self, *, quiet: bool) -> Mapping[Property, Finding]:
-        """The state of every property when the trial is over.
-
-        Args:
-            quiet: Whether nothing was left to happen.
-        """
+        """The status of every property at the end; `quiet` means that no events remained."""
         found = {
             each: self._violations.get(each, Finding(Status.HELD, reason))
             for each, reason in _HELD.items()
@@ -196,8 +182,8 @@ class Checker:
         return of_slot.setdefault(instance, [])
 
     def _contradiction(self, earlier: Statement, statement: Statement) -> str | None:
-        """`contradiction`, asked once for the same two objects: all instances say much the same."""
-        # Both are kept in `said_by` as long as what is noted here: nothing else has their ids.
+        """`contradiction`, cached by identity: all instances send nearly the same statements."""
+        # `said_by` keeps both alive as long as this cache, so no other object has their ids.
         compared = self._compared.get(statement.slot)
         if compared is None:
             return contradiction(earlier, statement)
@@ -232,7 +218,7 @@ class Checker:
 
 
 def by_hospital(said: Mapping[str, list[Statement]]) -> dict[NodeId, list[Statement]]:
-    """Join what an instance and its twin signed: it bears one name."""
+    """Merge the statements of an instance and its twin, which sign under one name."""
     joined: dict[NodeId, list[Statement]] = {}
     for instance in sorted(said):
         joined.setdefault(NodeId(hospital_of(instance)), []).extend(said[instance])

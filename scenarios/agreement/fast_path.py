@@ -41,17 +41,17 @@ from .wire import statement_bytes
 _SLOT = 1
 _LEADER = 0
 _VOTES = {"majority": 1, "authority": 0, "pbft": 2}
-"""The protocols, and how often each hospital speaks in them once it has judged."""
+"""The supported protocols, with the broadcasts of each hospital after its verdict."""
 
 Times = npt.NDArray[np.int64]
 """Simulated microseconds."""
 
 NEVER = np.iinfo(np.int64).max // 4
-"""Later than anything that happens."""
+"""Later than every event."""
 
 
 def serves(trial: Trial) -> bool:
-    """Whether the fast path can play trials of this kind at all."""
+    """Whether the fast path supports this kind of trial."""
     plain = (
         trial.protocol in _VOTES
         and trial.uniform
@@ -65,7 +65,7 @@ def serves(trial: Trial) -> bool:
 
 
 def play(trial: Trial) -> TrialOutcome | None:
-    """Play a trial that the fast path serves; None if its events have to be played."""
+    """Compute a supported trial; None if it needs the event engine after all."""
     coalition = flat_coalition(trial)
     if coalition is None:
         return None
@@ -82,33 +82,34 @@ class _Wave:
     """One broadcast of each hospital, or of a single one."""
 
     sent: Times
-    """int64[n]: when; `NEVER` for who does not."""
+    """int64[n]: the time of sending; `NEVER` for a hospital that sends nothing."""
     heard: Times
-    """int64[n, n]: when whose (row) is heard by whom (column); by oneself when one says it."""
+    """int64[n, n]: the time of arrival by sender (row) and receiver (column); at once at oneself.
+    """
     sizes: npt.NDArray[np.int64]
-    """int64[n]: bytes of each one's message."""
+    """int64[n]: the bytes of each hospital's message."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Justified:
-    """What may be decided."""
+    """A value that may be decided."""
 
     value: Digest
     """The value."""
     at_us: Times
-    """int64[n]: since when, at each hospital."""
+    """int64[n]: the time from which it is justified at each hospital."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Decided:
-    """The decisions: each when enough of the last wave was heard."""
+    """The decisions: each hospital decides when enough of the last wave has arrived."""
 
     at_us: Times
-    """int64[n]: when, at each hospital."""
+    """int64[n]: the time of each hospital's decision."""
     voters: Numbers
     """The hospitals that count."""
     needed: int
-    """How many of them decide."""
+    """The number of votes that decide."""
 
 
 class _Run:
@@ -124,14 +125,14 @@ class _Run:
         self._lanes = [0] * self._count
         self._delays = self._draw()
 
-    # What happens before there is something to decide.
+    # Before a value is justified.
 
     def tell(self) -> _Justified:
-        """Bare mode: everybody is told at once."""
+        """Bare mode: the value is justified at all hospitals at once."""
         return _Justified(values_of(_SLOT).accepted, np.zeros(self._count, np.int64))
 
     def judge(self) -> _Justified | None:
-        """Judged mode: the leader's proposal, then everybody's verdict on it."""
+        """Judged mode: the leader's proposal, then each hospital's verdict."""
         trial, coalition = self._trial, self.flat_coalition
         proposal = proposal_of(_SLOT, 0)
         heard = self._say_alone(_LEADER, 0, self._sizes(proposal))
@@ -150,7 +151,7 @@ class _Run:
             (proposal.rejected, coalition.validators[~counted], coalition.blocking),
         ):
             if len(judges) >= needed:
-                # Nobody may decide anything before he has judged himself.
+                # No hospital decides before its own verdict.
                 return _Justified(value, np.maximum(stated, _nth(verdicts, judges, needed)))
         return None
 
@@ -175,7 +176,7 @@ class _Run:
         sizes = self._sizes(ViewPrepare(_SLOT, 0, value)).copy()
         sizes[_LEADER] = self._sizes(PrePrepare(_SLOT, 0, value))[_LEADER]
         prepares = self._say(prepare, sizes)
-        # Whoever is told late may have to commit before it can prepare: then it says the two in
+        # A late hospital may have to commit before it can prepare: it then sends the two in
         # the other order, and their delays are exchanged.
         late = at_us >= proposed
         late[_LEADER] = False
@@ -189,7 +190,7 @@ class _Run:
         return self._convinced(commits)
 
     def _convinced(self, heard: Times) -> _Decided:
-        """When each hospital has heard a quorum."""
+        """The time at which each hospital has heard a quorum."""
         validators, threshold = self.flat_coalition.validators, self.flat_coalition.threshold
         return _Decided(_nth(heard, validators, threshold), validators, threshold)
 
@@ -213,7 +214,7 @@ class _Run:
         return uniform.whole_us(drawn)
 
     def _broadcasts(self) -> Sequence[int]:
-        """How often each hospital speaks."""
+        """The number of broadcasts of each hospital."""
         trial, judged = self._trial, self._trial.mode == "judged"
         said = [int(judged) + _VOTES[trial.protocol]] * self._count
         said[_LEADER] += judged
@@ -222,7 +223,7 @@ class _Run:
         return said
 
     def _say(self, sent: Times, sizes: npt.NDArray[np.int64]) -> Times:
-        """Let each hospital broadcast; when each is heard, see `_Wave`."""
+        """Let each hospital broadcast."""
         count, receivers, lanes = self._count, self._count - 1, self._lanes
         start = lanes[-1] * receivers
         delays = self._delays[:, start : start + receivers].copy()
@@ -240,7 +241,7 @@ class _Run:
         return heard
 
     def _say_alone(self, number: int, at_us: int, sizes: npt.NDArray[np.int64]) -> Times:
-        """Let one hospital broadcast; when it is heard by each: int64[n]."""
+        """Let one hospital broadcast, and return the times of arrival: int64[n]."""
         sent = np.full(self._count, NEVER)
         sent[number] = at_us
         heard = np.full((self._count, self._count), NEVER)
@@ -261,13 +262,13 @@ class _Run:
         return _sizes(statement, self.flat_coalition.names, self._trial.signature_bytes)
 
     def _over_by(self, time_us: int) -> None:
-        """A timer runs out then: the events have to be played if there is no decision before."""
+        """Note a timer: the event engine is needed unless all decide before it expires."""
         self._deadline_us = min(self._deadline_us, time_us)
 
     # The end.
 
     def outcome(self, value: Digest, decided: _Decided) -> TrialOutcome | None:
-        """What comes out; the trial is over with the last decision."""
+        """The outcome; the trial ends with the last decision."""
         first, end = int(decided.at_us.min()), int(decided.at_us.max())
         handled = self._handled_until(end, decided)
         if handled is None or end >= self._deadline_us:
@@ -300,23 +301,23 @@ class _Run:
         )
 
     def _handled_until(self, end: int, decided: _Decided) -> int | None:
-        """How many messages are handled up to the last decision; None if that cannot be told."""
+        """The number of messages handled up to the last decision; None if it cannot be derived."""
         before = at_end = 0
         for wave in self._waves:
             before += int((wave.heard < end).sum()) - int((wave.sent < end).sum())
             at_end += int((wave.heard == end).sum()) - int((wave.sent == end).sum())
         if not at_end or (self._validated == end).any():
-            return None  # decided by one's own judgement, or by what came when it was made
+            return None  # decided by its own verdict, or by a simultaneous message
         if at_end == 1:
             return before + 1
         last = self._last_of_these(end, decided)
         return None if last is None else before + last
 
     def _last_of_these(self, end: int, decided: _Decided) -> int | None:
-        """Of the messages that arrive in the last microsecond, how many are handled.
+        """The number of messages that are handled in the last microsecond.
 
-        They are handled in the order in which they were sent. Of what several send in one
-        microsecond the order is known only at the start, when they speak in turn.
+        Messages are handled in the order of sending. For several senders in one microsecond, that
+        order is known only at the start of the trial.
         """
         if any((wave.sent == end).any() for wave in self._waves):
             return None
@@ -341,7 +342,7 @@ class _Run:
 
 
 def _nth(heard: Times, who: Numbers, needed: int) -> Times:
-    """When each hospital has heard so many of some: int64[n]."""
+    """The time at which each hospital has heard this many of some senders: int64[n]."""
     ordered: Times = np.partition(heard[who].T, needed - 1, axis=1)
     return ordered[:, needed - 1]
 

@@ -13,10 +13,10 @@ from ..scenario.faults import hospital_of
 from .trial import Trial
 
 KEPT_MAX = 256
-"""Sizes of statements, and coalitions, that are kept for the next replication of a study."""
+"""The number of statement sizes and coalitions cached for the next replication."""
 
 Numbers = npt.NDArray[np.int64]
-"""Places of hospitals in the order of their names."""
+"""Indices of hospitals in the order of their names."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,17 +26,17 @@ class FlatCoalition:
     names: tuple[NodeId, ...]
     """The hospitals, sorted: the first one leads slot 1, and view 0 of PBFT."""
     threshold: int
-    """How many validators convince."""
+    """The size of a quorum."""
     blocking: int
-    """How many block."""
+    """The size of a blocking set."""
     validators: Numbers
     """The hospitals that count, ascending."""
     authority: int
-    """The one that decides alone, with the protocol `authority`."""
+    """The deciding hospital under the protocol `authority`."""
 
 
 def flat_coalition(trial: Trial) -> FlatCoalition | None:
-    """The coalition, if one flat quorum set that can be satisfied is everybody's."""
+    """The coalition, if all hospitals share one satisfiable flat quorum set."""
     sets = iter(trial.quorum_sets.values())
     first = next(sets)
     if first.inner_sets or any(each is not first and each != first for each in sets):

@@ -28,12 +28,10 @@ TRACE_LINES_MAX: Final = 100_000
 
 @dataclass(frozen=True, slots=True)
 class Minimal:
-    """A smallest trial found, and how to see it."""
+    """The smallest trial found, with its trace."""
 
     trial: Trial
-    """The trial."""
     outcome: TrialOutcome
-    """What came out of it."""
     trace: tuple[str, ...]
     """Its events, one line each."""
     command: str
@@ -43,11 +41,7 @@ class Minimal:
 
 
 def minimise(trial: Trial, which: Property) -> Minimal:
-    """Make a trial smaller as long as it violates a property.
-
-    Args:
-        trial: A trial that violates it.
-        which: The property.
+    """Shrink a trial for as long as it violates a property.
 
     Raises:
         SimulationError: The trial does not violate it.
@@ -63,7 +57,7 @@ def minimise(trial: Trial, which: Property) -> Minimal:
 
 
 def trace_lines(trial: Trial) -> tuple[tuple[str, ...], TrialOutcome]:
-    """Run a trial and write down its events."""
+    """Run a trial, and return its events as lines."""
     lines: list[str] = []
 
     def write(time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:

@@ -14,24 +14,21 @@ from .properties import Property
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """What an instance decided."""
+    """A decision of an instance."""
 
     slot: int
-    """The slot."""
     value: Digest
-    """The value."""
     time_us: int
-    """When, in simulated time."""
+    """The simulated time of the decision."""
     opened_us: int
-    """When the instance had opened the slot."""
+    """The simulated time at which the instance opened the slot."""
 
 
 @dataclass(frozen=True, slots=True)
 class SlotLatency:
-    """How long a slot took, in simulated time from its first opening."""
+    """The duration of a slot, in simulated time from its first opening."""
 
     slot: int
-    """The slot."""
     first_us: int
     """Until the first correct instance decided."""
     last_us: int | None
@@ -40,35 +37,35 @@ class SlotLatency:
 
 @dataclass(frozen=True, slots=True)
 class TrialOutcome:
-    """What came out of a trial."""
+    """The result of a trial."""
 
     findings: Mapping[Property, Finding]
     """The state of each property."""
     decisions: Mapping[str, tuple[Decision, ...]]
-    """What each instance decided, slot after slot."""
+    """The decisions of each instance, by slot."""
     latencies: tuple[SlotLatency, ...]
-    """Of each slot that a correct instance decided."""
+    """One for each slot that a correct instance decided."""
     message_count: int
     """Messages that were sent."""
     size_bytes: int
     """Their bytes."""
     lost_count: int
-    """Those that got lost by chance."""
+    """Messages lost at random."""
     event_count: int
     """Messages and timers that the instances handled."""
     end_us: int
-    """When the trial ended, in simulated time."""
+    """The simulated time of the end."""
     faulty: frozenset[NodeId]
-    """Hospitals that the scenario made faulty: lying, silent or stopped."""
+    """Byzantine, silent and stopped hospitals."""
     lying: frozenset[NodeId]
-    """Those that it made lie."""
+    """Byzantine hospitals."""
     culprits: frozenset[NodeId]
-    """Hospitals that two statements of theirs convict."""
+    """Hospitals that signed two contradictory statements."""
     forks: tuple[tuple[Fork, ForkFinding | None], ...]
-    """Each slot that was decided differently, and whom that convicts; None where what was signed
-    contains no two certificates."""
+    """Each forked slot with its culprits; None if the signed statements contain no two
+    certificates."""
 
     @property
     def wrongly_convicted(self) -> frozenset[NodeId]:
-        """Honest hospitals that are convicted: none, or forensics is wrong."""
+        """Convicted honest hospitals; there are none unless the forensic rules are wrong."""
         return self.culprits - self.lying

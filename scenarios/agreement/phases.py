@@ -15,14 +15,14 @@ from .trial import Trial
 
 _HOSPITALS: Final = tuple(NodeId(f"hospital-{number}") for number in range(1, 5))
 _TIME_US: Final = 60_000_000
-"""How long hospitals are listened to, in simulated time."""
+"""The simulated time for which the phases are observed."""
 
 
 def phases_of(trial: Trial) -> tuple[str, ...]:
     """The phases of a trial's protocol.
 
-    Of a user's file they are what four hospitals say to each other, once all are well and once the
-    first of them is silent: what is said in rarer cases is missing.
+    For a user's protocol they are observed in two trials of four hospitals: one without faults, and
+    one in which the first hospital is silent. Phases of rarer cases are missing.
 
     Raises:
         OwnCodeError: The user's code went wrong.

@@ -14,7 +14,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 
 class Property(StrEnum):
-    """What is checked. An honest instance is one that follows the protocol."""
+    """A checked property. An honest instance is one that follows the protocol."""
 
     AGREEMENT = "agreement"
     """No two honest instances decide different values in one slot."""

@@ -30,20 +30,16 @@ from .checker import Checker, Fork, by_hospital
 from .fast_path import play, serves
 from .nodes import counted_sets, node_of, trust_of
 from .outcome import Decision, SlotLatency, TrialOutcome
-from .payload import Digests, TrialContext
+from .payload import TrialContext, TrialPayload
 from .trial import Trial
 
 __all__ = ["SlotLatency", "TrialOutcome", "run_events", "run_trial", "without_collector"]
 
 
 def run_trial(trial: Trial, hear: Hear | None = None) -> TrialOutcome:
-    """Run a trial: by the fast path where it serves and nobody watches, event by event elsewhere.
+    """Run a trial with expanded faults; `hear` receives its trace.
 
-    The outcome is the same either way.
-
-    Args:
-        trial: What to run; a split must have been expanded.
-        hear: Told of each event; costs nothing if absent.
+    An untraced trial takes the fast path if that supports it. The outcome is the same either way.
     """
     outcome = play(trial) if hear is None and serves(trial) else None
     return run_events(trial, hear) if outcome is None else outcome
@@ -88,7 +84,7 @@ def _run(trial: Trial, hear: Hear | None) -> TrialOutcome:
     alone = frozenset(
         each for each in plan.honest if trust.convinces(NodeId(each), trust.bits[NodeId(each)])
     )
-    # Whom liars can block has no claim to decide; what it decides must not differ all the same.
+    # A hospital that the liars can block need not decide, but any decision of it must agree.
     watched = plan.correct if plan.lying or plan.adversary else plan.awaited
     checker = Checker(plan.honest, plan.awaited, watched, alone, trial.slots, clock.stop)
     adversary = _adversary(trial, plan, clock, checker, trust)
@@ -102,10 +98,10 @@ def _run(trial: Trial, hear: Hear | None) -> TrialOutcome:
     total = network.total()
     clock.forget()
     for host, _ in hosts:
-        host.leave()
+        host.close()
     decisions = {host.instance: payload.decisions for host, payload in hosts}
     findings = checker.findings(quiet=quiet[0])
-    held = frozenset(() if adversary is None else adversary.ever)
+    held = frozenset(() if adversary is None else adversary.ever_corrupted)
     return TrialOutcome(
         findings if plan.correct else dict.fromkeys(findings, NOBODY),
         {instance: tuple(decided) for instance, decided in decisions.items()},
@@ -125,7 +121,7 @@ def _run(trial: Trial, hear: Hear | None) -> TrialOutcome:
 def _adversary(
     trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, trust: Trust
 ) -> OwnAdversary | None:
-    """The user's adversary, which begins before everybody else; None if there is none."""
+    """The user's adversary, which starts before all hosts; None if there is none."""
     if plan.adversary is None:
         return None
     held: set[NodeId] = set()
@@ -145,7 +141,7 @@ def _adversary(
 
 def _hosts_of(
     trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, hear: Hear | None
-) -> tuple[Network, list[tuple[Host, Digests]]]:
+) -> tuple[Network, list[tuple[Host, TrialPayload]]]:
     """Make every host; each starts at time 0."""
     network = open_network(clock, plan.links)
 
@@ -155,9 +151,9 @@ def _hosts_of(
     patience_us = trial.waits.rebroadcast_us
     context = RunContext(clock, network, decided, hear, patience_us, plan.loses_messages)
     shared = TrialContext(trial, plan, clock, checker, traced=hear is not None)
-    hosts: list[tuple[Host, Digests]] = []
+    hosts: list[tuple[Host, TrialPayload]] = []
     for config in plan.configs:
-        payload = Digests(config.instance, shared)
+        payload = TrialPayload(config.instance, shared)
         own = None if config.interposer is None else config.interposer.trusts
         noted = partial(checker.justified, config.instance)
         node = NodeId(hospital_of(config.instance))
@@ -193,7 +189,7 @@ def _culprits(trial: Trial, checker: Checker, lying: frozenset[NodeId]) -> froze
 
 
 def _fork_finding(trial: Trial, checker: Checker, fork: Fork) -> ForkFinding | None:
-    """Whom two certificates of one slot convict, with everything that was signed in it."""
+    """The hospitals that two certificates of one slot convict, given all its statements."""
     said = by_hospital(checker.said_by.get(fork.slot, {}))
     transcript = [(node, each) for node, statements in sorted(said.items()) for each in statements]
     sets, rule = counted_sets(trial), protocol_kind(trial.protocol).contradicts

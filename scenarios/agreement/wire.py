@@ -12,10 +12,10 @@ from tclearn.crypto.encoding import encode
 from tclearn.crypto.keys.identity import NodeId
 
 CHAIN_ID = digest_of("tclearn/trial/v1", ["chain"])
-"""Stands for the core hash of a genesis block in what is measured."""
+"""Takes the place of a genesis block's core hash when sizes are measured."""
 
 Signed = tuple[NodeId, Statement]
-"""A statement and who said it; a trial makes no signatures, and nobody forges any."""
+"""A statement with its author; a trial makes no signatures, and none can be forged."""
 
 _KEPT_MAX = 10_000
 """Statements that a `Catalogue` holds."""
@@ -23,12 +23,11 @@ _KEPT_MAX = 10_000
 
 @dataclass(slots=True)
 class Parcel:
-    """A statement on its way, with those of others that are to be taken in first."""
+    """A statement in flight, with the statements of others that support it."""
 
     slot: int
-    """The slot it belongs to."""
     events: tuple[Receive, ...]
-    """What a receiver gives its node, in order; made once for all receivers."""
+    """The inputs for the receiver's node, in order; all receivers share them."""
     size_bytes: int
     """Bytes on the wire."""
     waiting: bool
@@ -39,10 +38,9 @@ class Parcel:
 
 @dataclass(frozen=True, slots=True)
 class Certificate:
-    """The statements by which a slot was decided: checked by whoever gets it, never believed."""
+    """The statements that decided a slot; every receiver checks them."""
 
     slot: int
-    """The slot."""
     value: Digest
     """The value that they decide."""
     statements: tuple[Signed, ...]
@@ -51,35 +49,29 @@ class Certificate:
 
 @dataclass(frozen=True, slots=True)
 class Missed:
-    """What an asker missed."""
+    """The answer to a `SyncRequest`."""
 
     reached: int
-    """The slot that is open for the host that answers."""
+    """The open slot of the answering host."""
     certificates: tuple[Certificate, ...]
-    """How slots that follow each other were decided."""
+    """The certificates of consecutive slots."""
     said: tuple[Parcel, ...]
-    """What the host itself said in the slot that is open for it."""
+    """The proposals and the answering host's own statements in its open slot."""
     size_bytes: int
     """Bytes on the wire."""
 
     @property
     def slot(self) -> None:
-        """It belongs to no slot."""
+        """None: an answer is handled in any slot."""
 
     @property
     def waiting(self) -> bool:
-        """It is an answer."""
+        """False: the sender waits for nothing."""
         return False
 
 
 def statement_bytes(signed: Signed, quorum_set: Digest, signature_bytes: int) -> int:
-    """The bytes of a statement and its signature.
-
-    Args:
-        signed: The statement and its author.
-        quorum_set: Digest of the quorum set that the author declares.
-        signature_bytes: The size of a signature.
-    """
+    """The bytes of a statement and its signature; `quorum_set` is the author's declared one."""
     node, statement = signed
     _, fields = signing_fields(statement, CHAIN_ID, node, quorum_set)
     return len(encode(fields)) + signature_bytes

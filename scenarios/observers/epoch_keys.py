@@ -20,7 +20,7 @@ from ..runs.wiretap import Content
 
 
 def read_card(content: Content) -> KeyCard:
-    """A card as it was on the wire."""
+    """Decode a key card from the wire."""
     sealed = cast("list[tuple[NodeId, bytes]]", content["sealed"])
     held = cast("list[tuple[NodeId, Digest, Digest]]", content["held"])
     return KeyCard(
@@ -35,10 +35,10 @@ def read_card(content: Content) -> KeyCard:
 
 @dataclass(frozen=True, slots=True)
 class HeldEpoch:
-    """An epoch, and what an observer has of it."""
+    """An epoch, with the keys of it that an observer holds."""
 
     said: EpochCandidate
-    """What the chain says."""
+    """The epoch's record on the chain."""
     keys: Mapping[NodeId, EpochKeys]
     """By hospital, the keys that the observer has."""
 
@@ -50,15 +50,7 @@ def held_epochs(
     chain_id: Digest,
     holders: Collection[NodeId],
 ) -> Sequence[HeldEpoch]:
-    """Return the keys of some hospitals, epoch by epoch.
-
-    Args:
-        cards: What the observer has read.
-        epochs: What one chain says, from the first on.
-        secrets: The first secret of every hospital.
-        chain_id: The coalition.
-        holders: Whose keys are asked for.
-    """
+    """Derive the keys of the `holders` for each epoch of one chain, from the cards observed."""
     heard = tuple(cards)
     current, found = dict(secrets), []
     for epoch in epochs:

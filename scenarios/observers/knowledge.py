@@ -47,10 +47,10 @@ _OWN: Final = 0
 
 
 class Knowledge(Overheard):
-    """What one observer knows."""
+    """The updates, sums and models that one observer can recover."""
 
     def read(self, messages: Iterable[Content]) -> None:
-        """Take in what is on the wire, and see what follows from it."""
+        """Read messages from the wire, and derive all that follows from them."""
         for message in messages:
             for part in parts_of(message):
                 self.take(part)
@@ -104,10 +104,10 @@ class Knowledge(Overheard):
         return None
 
     def _decrypted(self, name: Name, ciphertexts: Payload) -> Payload | None:
-        """Open an encrypted update with all shares of the key that the observer has.
+        """Decrypt an update with all key shares that the observer holds.
 
-        Of too few, something comes out as well; it opens no commitment. What its own hospitals have
-        encrypted it knows: it is opened here with the whole key.
+        Too few shares give a result that opens no commitment. The observer knows the updates of its
+        own hospitals, so these are decrypted with the whole key.
         """
         keys = self._sum_keys.values()
         whole = self._breaks_encryption or name[1] in self.own
@@ -126,17 +126,16 @@ class Knowledge(Overheard):
         return values.reshape(params.blocks, params.payload, -1)
 
     def _complete(self, names: Sequence[Name], masked_sum: Words) -> None:
-        """The one vector that was not sent, its leader's own, is the masked sum less the others."""
+        """Recover the one vector that was not sent, the leader's own, from the masked sum."""
         missing = [name for name in names if name not in self._masked]
         if len(missing) == 1:
             others = [negated(self._masked[name]) for name in names if name in self._masked]
             self._masked[missing[0]] = added([masked_sum, *others])
 
     def _unmasked(self, names: Sequence[Name], words: Words) -> Iterator[Payload]:
-        """Take the masks off the sum of some updates, or off a single one, where all are known.
+        """Unmask one update, or a sum of updates, if all their seeds are known.
 
-        Which branch of a forked ledger they belong to is not known: what comes out of the keys of
-        another one opens no commitment.
+        After a fork the keys of each branch are tried; those of a wrong branch open no commitment.
         """
         for epochs in self._held:
             held = next((each for each in reversed(epochs) if each.said.since <= names[0][0]), None)
@@ -147,7 +146,7 @@ class Knowledge(Overheard):
     def _seeds_of(
         self, names: Sequence[Name], held: HeldEpoch
     ) -> tuple[list[bytes], dict[tuple[str, str], bytes]] | None:
-        """What masks the sum of some updates: own seeds, and those with members outside it."""
+        """The seeds that mask a sum: the authors' own, and those shared with non-authors."""
         authors = {name[1] for name in names}
         if not authors <= set(held.said.members):
             return None
@@ -180,9 +179,9 @@ class Knowledge(Overheard):
         return shown or self._rebuilt(name, 1 + others.index(partner), held)
 
     def _rebuilt(self, name: Name, number: int, held: HeldEpoch) -> bytes | None:
-        """What comes out of the shares that an author dealt, and the observer has or was shown.
+        """Rebuild a secret from the shares of it that the observer holds or has seen.
 
-        Of too few, something comes out as well; it opens no commitment.
+        Too few shares give a result that opens no commitment.
         """
         slot, author, _ = name
         pledge, shares = decode_pledge(self._pledges[name]), {}
@@ -200,7 +199,7 @@ class Knowledge(Overheard):
         return None
 
     def _keep_sum(self, names: Sequence[Name], total: Payload | None) -> None:
-        """Keep a sum if it is that of what was proven; with one unknown term it gives that one."""
+        """Keep a sum that opens the commitments; if only one term is unknown, derive it."""
         if total is None or not self._opens(names, total):
             return
         self.sums.add(frozenset(names))
@@ -211,13 +210,13 @@ class Knowledge(Overheard):
             self._keep(unknown, total - np.sum(known, axis=0))
 
     def _keep(self, name: Name, payload: Payload | None) -> None:
-        """Keep a payload if it is what its author committed to."""
+        """Keep a payload if it opens its author's commitment."""
         if payload is not None and self._opens([name], payload):
             self._payloads[name] = payload
             self.updates.add(name)
 
     def _opens(self, names: Sequence[Name], payload: Payload) -> bool:
-        """Whether a payload opens the sum of what some authors committed to."""
+        """Whether a payload opens the sum of some authors' commitments."""
         with suppress(KeyError, ProofError, Violation):
             commitments = [decode_proof_file(self._proofs[name]).commitment for name in names]
             check_sum(params_of(self._rule), commitments, payload)

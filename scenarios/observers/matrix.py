@@ -27,40 +27,39 @@ from .patients import Reconstruction, check_invertible, reconstruct
 from .years import DEFAULT, KEYS_SUITE, NAMES, Algorithm, Years, opens, steps
 
 ONE_HOSPITAL: Final = "one hospital"
-"""How the name of the observer begins that is a single member."""
+"""The prefix of the name of an observer that is a single member."""
 
 TOGETHER_MAX: Final = 8
-"""Rows for hospitals that put together what they have, at most."""
+"""The size of the largest group of colluding hospitals that gets a row."""
 
 
 @dataclass(frozen=True, slots=True)
 class ObserverRow:
-    """One row: what an observer has, of what there is."""
+    """The updates, sums and models that one observer recovers."""
 
     observer: str
-    """Who it is."""
+    """Its name."""
     updates: int
-    """Single updates of others that it opens."""
+    """Single updates of other hospitals that it recovers."""
     updates_of: int
-    """All of others."""
+    """All updates of other hospitals."""
     sums: int
     """Sums of updates."""
     models: int
     """Models after the first."""
     read_ppm: int
-    """Bytes on the wire that it can read, in millionths of all."""
+    """The share of the traffic that it can read, in millionths."""
     reconstruction: Reconstruction | None = None
-    """How near gradient inversion brings it to patients, if asked for and if it has anything."""
+    """The result of gradient inversion, if requested and if the observer has any update."""
 
 
 @dataclass(frozen=True, slots=True)
 class Matrix:
-    """Who sees what."""
+    """The visibility of updates, sums and models, by observer."""
 
     rows: tuple[ObserverRow, ...]
-    """By observer."""
     sums: int
-    """Sums that anybody opened."""
+    """Sums that any observer recovered."""
     models: int
     """Models that were proposed."""
 
@@ -73,17 +72,11 @@ def observe(
     *,
     patients: bool = False,
 ) -> tuple[Matrix | None, ReplayReport]:
-    """Do a run again, listen to all of it, and let observers open what they can.
+    """Replay a run under a wiretap, and let each observer recover what it can.
 
-    Args:
-        run: The run directory.
-        progress: Called with what is being done, how far it is, and how far it goes.
-        data: The data that the run learned from, if they are not where they were.
-        years: When which algorithm is broken.
-        patients: Whether observers try to reconstruct patients.
-
-    Returns:
-        Who sees what, if the run can be done again; and whether that was the recorded run.
+    `data` is the run's data set if it has moved. With `patients`, observers also try to reconstruct
+    patients. The matrix is None if the run cannot be replayed; the report says whether the replay
+    equals the recorded run.
 
     Raises:
         ScenarioError: When ``data`` are others.
@@ -106,13 +99,13 @@ def observe(
 
 
 def tap_of(inputs: RunInputs) -> Wiretap:
-    """What follows a run."""
+    """The wiretap for a run."""
     scenario, coalition = inputs.scenario, inputs.coalition
     return Wiretap(scenario.seed, coalition.chain_id, coalition.keys, _suite(scenario))
 
 
 def _suite(scenario: Scenario) -> Suite | None:
-    """What messages are sealed by."""
+    """The cipher suite of the transport; None for plaintext."""
     section = scenario.protection
     return Suite(section.transport) if section is not None and scenario.seals_messages else None
 
@@ -125,7 +118,7 @@ def matrix_of(
     *,
     patients: bool = False,
 ) -> Matrix:
-    """Return what observers open of recorded traffic, and of the files of the run."""
+    """Return the matrix for recorded traffic and the files of the run."""
     coalition = inputs.coalition
     nodes = tuple(sorted(coalition.nodes, key=natural))
     replicas = replica_directories(directory.path)
@@ -170,7 +163,7 @@ def _observers(
     staying: frozenset[NodeId],
     years: Years,
 ) -> Iterator[tuple[str, Knowledge, _Session]]:
-    """Yield who listens: name, what it knows beforehand, and the sessions it can open."""
+    """Yield each observer's name, its prior knowledge, and the sessions that it can decrypt."""
     coalition, suite = inputs.coalition, _suite(inputs.scenario)
 
     def members(those: frozenset[NodeId]) -> _Session:
@@ -213,9 +206,9 @@ def _observers(
 
 
 def _knowledge(tap: Wiretap, known: Knowledge, session: _Session) -> tuple[Knowledge, int]:
-    """Let an observer read, and say how much of the traffic it does, in millionths.
+    """Let an observer read, and return the share of the traffic that it can, in millionths.
 
-    Everybody hears everything, hospitals too: what they cannot read is sealed.
+    Every observer, hospitals included, hears all traffic; only encryption hides a message.
     """
     read = 0
 

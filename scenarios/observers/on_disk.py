@@ -18,9 +18,9 @@ from ..runtime.directory import RunDirectory
 
 
 def recorded(directory: RunDirectory, instance: str) -> Iterator[Content]:
-    """Yield what a replica says of updates and models, with the files that it names.
+    """Yield the updates and models of a replica, with the files that it names.
 
-    Of sealed files nothing: their key is the members'.
+    Encrypted files are left out, because only members have their key.
     """
     files = BlobStore(directory.blobs, with_key=False)
     if files.locked:
@@ -34,7 +34,7 @@ def recorded(directory: RunDirectory, instance: str) -> Iterator[Content]:
 
 
 def epochs_of(replica: Path) -> Iterator[EpochCandidate]:
-    """Yield what a replica says of the keys that members have for each other."""
+    """Yield the epoch records of a replica."""
     for step in walk(replica):
         if isinstance(step, ChainStep) and step.block.core.type is RecordType.EPOCH:
             body = step.block.core.body
@@ -43,7 +43,7 @@ def epochs_of(replica: Path) -> Iterator[EpochCandidate]:
 
 
 def members_of(replica: Path) -> frozenset[NodeId]:
-    """Who are members at the end of a replica."""
+    """The members at the end of a replica."""
     found = frozenset[NodeId]()
     for step in walk(replica):
         if isinstance(step, ChainStep):
@@ -52,7 +52,7 @@ def members_of(replica: Path) -> frozenset[NodeId]:
 
 
 def draft_of(get: Callable[[Digest], bytes], block: Block) -> Draft | None:
-    """A record as it was proposed, with its files; None where it has none of models or updates."""
+    """Rebuild the draft of a block with its files; None if it has no model or updates."""
     body = block.core.body
     if not isinstance(body, CollectionCandidate | ModelCandidate):
         return None

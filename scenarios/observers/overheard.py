@@ -29,12 +29,12 @@ from .epoch_keys import read_card
 from .on_disk import draft_of
 
 Name: TypeAlias = tuple[int, NodeId, Digest]
-"""An update: slot, author, and what its entry says of it: who has two faces hands in two."""
+"""An update's slot, author and digest; an equivocating author submits two in one slot."""
 Payload: TypeAlias = NDArray[np.int64]
 
 
 class Overheard:
-    """What somebody has read, by what it is about."""
+    """The messages that an observer has read, sorted by subject."""
 
     def __init__(
         self,
@@ -45,25 +45,21 @@ class Overheard:
         breaks_encryption: bool = False,
         breaks_keys: bool = False,
     ) -> None:
-        """Know what everybody does, and what some hospitals have.
+        """Start with the public knowledge of a run, and the keys and updates of `own` hospitals.
 
-        Args:
-            coalition: What the run started from.
-            own: The hospitals whose keys the observer has; it knows their updates.
-            epochs: What each branch of the ledger says of the keys of members.
-            breaks_encryption: Whether it opens encrypted updates without a key.
-            breaks_keys: Whether it opens what members seal to each other when they make keys.
+        `epochs` has the epoch records of each branch of the ledger. With `breaks_encryption` the
+        observer decrypts updates without a key; with `breaks_keys` it reads the key exchange.
         """
         self.own = own
         """The hospitals whose keys it has."""
         self.handed_in: set[Name] = set()
         """Updates that it has heard of."""
         self.updates: set[Name] = set()
-        """Those that it has opened."""
+        """Updates that it has recovered."""
         self.models: set[Digest] = set()
-        """Tensor digests of the models that it has, but for the first."""
+        """Tensor digests of the models that it has, except the first."""
         self.sums: set[frozenset[Name]] = set()
-        """The updates of which it has the sum."""
+        """The sets of updates whose sum it has."""
         norm, first = coalition.plan.norm, coalition.first_model
         self._norm = None if norm is None else norm.rule
         self._breaks_encryption = breaks_encryption
@@ -91,7 +87,7 @@ class Overheard:
         self._steps: dict[tuple[Digest, Digest], frozenset[NodeId]] = {}
 
     def take(self, part: Content) -> None:
-        """Take in a part of a message."""
+        """Sort a part of a message."""
         match part[KIND]:
             case "UpdateMessage":
                 self._take_update(part)
@@ -130,7 +126,7 @@ class Overheard:
             self._plain[name] = payload
 
     def _take_seeds(self, shown: Content) -> None:
-        """Seeds and shares that open a collection."""
+        """Note the seeds and shares that unmask a collection."""
         slot, sender = self._collection_before(shown["slot"]), cast(NodeId, shown["author"])
         if shown["own_seed"]:
             self._seeds[slot, sender] = cast(bytes, shown["own_seed"])
@@ -142,7 +138,7 @@ class Overheard:
             self._take_vectors(sender, cast(Content, shown["vectors"]))
 
     def _take_vectors(self, author: NodeId, shown: Content) -> None:
-        """What an author had handed in, and shows to everybody in a dispute."""
+        """Note the masked update that an author publishes in a dispute."""
         payload = cast(bytes, shown["payload"])
         words = read_words(payload, payload_count(params_of(self._rule)))
         for name, pledge in self._pledges.items():
@@ -151,12 +147,12 @@ class Overheard:
                 self._masked[name] = words
 
     def _collection_before(self, slot: Value) -> int:
-        """The slot of the collection that is opened in a slot: mostly the one before."""
+        """The slot of the collection that a slot unmasks: usually the one before."""
         earlier = [at for at in self._collections if at < cast(int, slot)]
         return max(earlier, default=0)
 
     def _take_missed(self, answer: Content) -> None:
-        """What blocks say that somebody had missed, with their files, is as good as a proposal."""
+        """Read the blocks of a state sync, with their files, as proposals."""
         for payload, files in cast("list[tuple[bytes, list[bytes]]]", answer["blocks"]):
             block, known = decode_block(payload)[0], {sha256(each): each for each in files}
             draft = draft_of(known.__getitem__, block) if files else None
@@ -227,7 +223,7 @@ def _is_model(file: bytes, tensors: Digest) -> bool:
 
 
 def parts_of(value: Value) -> Iterator[Content]:
-    """Yield everything in a message that has a kind, the message first."""
+    """Yield a message, then each nested part of it that has a kind."""
     if isinstance(value, Mapping):
         if KIND in value:
             yield value

@@ -41,7 +41,7 @@ def check_invertible(inputs: RunInputs) -> None:
 
 
 def reconstruct(known: Knowledge, inputs: RunInputs) -> Reconstruction | None:
-    """Invert everything that an observer has of other hospitals; None if it has nothing."""
+    """Invert all that an observer has recovered of other hospitals; None if it has nothing."""
     spec, cohort = inputs.coalition.plan.model, inputs.coalition.cohort
     shares = dict(zip(inputs.scenario.hospitals, cohort.shares, strict=True))
     nearest, control = dict[NodeId, torch.Tensor](), dict[NodeId, torch.Tensor]()

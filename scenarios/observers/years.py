@@ -13,7 +13,7 @@ from ..errors import ScenarioError
 
 
 class Algorithm(StrEnum):
-    """What a run's secrecy may rest on, and quantum computers or mathematics may break."""
+    """An algorithm that a run's secrecy rests on, and that may be broken one day."""
 
     X25519 = "x25519"
     ML_KEM = "ml-kem-768"
@@ -21,7 +21,7 @@ class Algorithm(StrEnum):
 
 
 Years = Mapping[Algorithm, int]
-"""When each is broken; never, where it is not there."""
+"""The year in which each algorithm is broken; a missing one never is."""
 
 NAMES: Final[Mapping[Algorithm, str]] = {
     Algorithm.X25519: "X25519",
@@ -34,14 +34,14 @@ _OPENED_BY: Final[Mapping[Suite, frozenset[Algorithm]]] = {
     Suite.CLASSICAL: frozenset({Algorithm.X25519}),
     Suite.HYBRID: frozenset({Algorithm.X25519, Algorithm.ML_KEM}),
 }
-"""What has to fall before recorded sessions open."""
+"""The algorithms that must be broken before recorded sessions can be decrypted."""
 KEYS_SUITE: Final = Suite.HYBRID
-"""What members seal to each other when they make keys, however messages travel."""
+"""The suite of the key exchange between members, whatever the transport."""
 _YEAR_MAX: Final = 9999
 
 
 def opens(suite: Suite | None, broken: Collection[Algorithm]) -> bool:
-    """Whether sessions of a suite open once these algorithms are broken."""
+    """Whether sessions of a suite can be decrypted once these algorithms are broken."""
     return suite is not None and _OPENED_BY[suite] <= set(broken)
 
 
@@ -69,13 +69,10 @@ def read_years(stated: Sequence[str]) -> Years:
 def steps(
     years: Years, suite: Suite | None, *, encrypts: bool, makes_keys: bool = False
 ) -> Iterator[tuple[int, frozenset[Algorithm]]]:
-    """Yield the years in which something falls that a run rests on, and all that has fallen then.
+    """Yield each year in which an algorithm of the run is broken, with all broken by then.
 
-    Args:
-        years: When what is broken.
-        suite: What messages are sealed by.
-        encrypts: Whether updates are encrypted.
-        makes_keys: Whether members make keys for each other, sealed by `KEYS_SUITE`.
+    The run uses the `suite` for transport, BFV if it `encrypts` updates, and `KEYS_SUITE` if it
+    `makes_keys`.
     """
     used = set() if suite is None else set(_OPENED_BY[suite])
     if makes_keys:

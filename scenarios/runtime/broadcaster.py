@@ -16,7 +16,7 @@ from .processor import Processor
 from .trace import Word
 
 Supporting = Sequence[tuple[NodeId, Statement]]
-"""Statements of others that the receivers are to take in first."""
+"""Statements of other nodes that the receivers process first."""
 
 
 class Broadcaster:
@@ -51,14 +51,14 @@ class Broadcaster:
         self._interposer = interposer
         self._supporting: dict[Statement, Supporting] = {}
         self.holder: OwnAdversary | None = None
-        """Who speaks in the place of the node, if it is held."""
+        """The adversary that sends instead of the node, if it has corrupted the hospital."""
 
     def forget(self) -> None:
-        """Forget what was sent: another slot opens."""
+        """Forget the supporting statements when another slot opens."""
         self._supporting.clear()
 
     def mute(self, slot: int) -> bool:
-        """Whether the host says nothing in this slot."""
+        """Whether the host is silent in this slot."""
         silent_from = None if self._interposer is None else self._interposer.silent_from
         return silent_from is not None and slot >= silent_from
 
@@ -79,12 +79,12 @@ class Broadcaster:
                 self._processor.after(self._payload.signing, self.post, self.peers, message)
 
     def repeat(self, statement: Statement) -> None:
-        """Send a statement again, with what supported it."""
+        """Retransmit a statement with its supporting statements."""
         if self.holder is None:
             self.say(statement, self._supporting.get(statement, ()), again=True)
 
     def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
-        """Sign and send what an adversary wants said, to some peers or to all."""
+        """Sign and send an adversary's statement, to some peers or to all."""
         wanted = None if receivers is None else set(receivers)
         to = self.peers if wanted is None else tuple(x for x in self.peers if x in wanted)
         message = self._payload.lie(statement, self._supporting.get(statement, ()), again=False)
@@ -104,7 +104,7 @@ class Broadcaster:
     def _lie(
         self, interposer: Interposer, statement: Statement, supporting: Supporting, *, again: bool
     ) -> None:
-        """Send each peer what the interposer makes of a statement; a liar signs its lies."""
+        """Send each peer the interposer's version of a statement, validly signed."""
         if self.mute(statement.slot):
             return
         message = self._payload.wrap(statement, supporting, again=again)

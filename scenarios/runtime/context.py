@@ -10,22 +10,22 @@ from .network import Network
 from .trace import Hear
 
 Externalized = Callable[[str, int, Digest], None]
-"""Told of every decision of a node: instance, slot and value."""
+"""Called for every decision of a node with instance, slot and value."""
 
 
 @dataclass(frozen=True, slots=True)
 class RunContext:
-    """What the hosts of a run share."""
+    """The state that the hosts of a run share."""
 
     clock: Scheduler
     """Simulated time."""
     network: Network
     """Carries messages."""
     externalized: Externalized
-    """Stands outside the hosts and sees their decisions; they never ask it anything."""
+    """Reports decisions to the checker, which never influences a host."""
     hear: Hear | None
-    """Told of everything that happens; None where nobody looks, and then it costs nothing."""
+    """Receives the trace; None if the run is not traced."""
     patience_us: int
-    """How long a host that is behind waits before it asks, and before it asks again."""
+    """The wait of a lagging host before each request for missed decisions."""
     loses_messages: bool = False
-    """Whether what is sent may never arrive; else hosts that repeat themselves do so ever later."""
+    """Whether messages can be lost; if not, retransmissions back off exponentially."""

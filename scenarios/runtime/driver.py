@@ -70,11 +70,11 @@ class NodeDriver:
         """Make a new node; `resume` carries out the effects of a validation."""
         self._leader = NodeId(config.instance)
         self.slot = 0
-        """The slot that is open, or was."""
+        """The open slot, or the last one."""
         self.open = False
-        """Whether it still has to be decided."""
+        """Whether the slot still has to be decided."""
         self.decided: Digest | None = None
-        """What the node decided in it, until that is recorded."""
+        """The value that the node decided in the slot, until it is recorded."""
         self._config = config
         self._context = context
         self._payload = payload
@@ -87,7 +87,7 @@ class NodeDriver:
         self.renew()
 
     def renew(self) -> None:
-        """Have a node that knows nothing: at the start, and after a crash."""
+        """Make a node without state: at the start, after a crash, or for new members."""
         self._node = self._make_node()
         self.step = self._node.step
         """Gives the node an input."""
@@ -96,7 +96,7 @@ class NodeDriver:
         self.hold(self._holder)
 
     def hold(self, by: "OwnAdversary | None") -> None:
-        """Let an adversary hear what the node is told, and speak in its place; None: let it go."""
+        """Let an adversary see the node's inputs and send instead of it; None releases it."""
         self._holder = self._broadcaster.holder = by
         step = self._node.step
         if by is None:
@@ -111,7 +111,7 @@ class NodeDriver:
         self.step = heard
 
     def begin(self, opening: Opening) -> None:
-        """Open a slot for the node; it is told what was signed there before a crash."""
+        """Open a slot, and give the node the statements that it signed there before a crash."""
         self._leader = opening.leader
         self.feed(
             Begin(opening.slot, opening.leader, opening.absent, opening.previous, opening.excluded)
@@ -125,13 +125,13 @@ class NodeDriver:
                 self.feed(Learn(claimed))
 
     def feed(self, event: Input) -> None:
-        """Give the node an input, and do what it wants."""
+        """Give the node an input, and carry out its outputs."""
         outputs = self.step(event)
         if outputs:
             self.carry_out(outputs)
 
     def carry_out(self, outputs: Sequence[Output]) -> None:
-        """Do what the node wants, in order."""
+        """Carry out the node's outputs in order."""
         for output in outputs:
             match output:
                 case Record(statement=statement):
@@ -156,7 +156,7 @@ class NodeDriver:
                     self.note("refuse", **{"from": sender, "reason": reason})
 
     def note(self, event: str, **words: Word) -> None:
-        """Write a line of the trace, if anybody reads it."""
+        """Write a line of the trace, if the run is traced."""
         if self._context.hear is not None:
             self._context.hear(self._context.clock.now_us, event, self._config.instance, words)
 

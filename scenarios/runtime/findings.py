@@ -9,20 +9,20 @@ from typing import Final
 
 
 class Status(StrEnum):
-    """What is known of an invariant."""
+    """The status of an invariant."""
 
     HELD = "held"
-    """It was not broken, and cannot be any more."""
+    """It was not violated, and no later event can violate it."""
     VIOLATED = "violated"
-    """It was broken at the event named."""
+    """It was violated at the named event."""
     UNDECIDED = "undecided"
-    """The run ended before it could be told."""
+    """The run ended too early to tell."""
     ANY = "any"
-    """No finding: what an author expects who expects nothing."""
+    """Only in expectations: every status is acceptable."""
 
 
 class Invariant(StrEnum):
-    """What is checked in a run of the full engine."""
+    """An invariant of a full run."""
 
     AGREEMENT = "agreement"
     VALIDITY = "validity"
@@ -37,25 +37,25 @@ class Invariant(StrEnum):
 
 
 CONDITIONAL: Final = frozenset({Invariant.BUDGET, Invariant.CONFIDENTIALITY, Invariant.OPENING})
-"""Those that are judged only where updates are noised or hidden."""
+"""The invariants that apply only with differential privacy or secure aggregation."""
 
 
 @unique
 class Ending(StrEnum):
-    """Why a run of the full engine stopped: its status in ``run.json``."""
+    """The reason why a full run stopped: its status in ``run.json``."""
 
     FINISHED = "finished"
-    """Every correct hospital was done, or nothing was left to happen."""
+    """Every correct hospital was done, or no events remained."""
     TIME_LIMIT = "time-limit"
     """The scenario's time was up."""
     STALLED = "stalled"
-    """Only repetitions were left: of messages that may get lost, or of a protocol's timers."""
+    """Only retransmissions and a protocol's timers remained."""
     INTERRUPTED = "interrupted"
-    """A signal came; a replay goes further."""
+    """A signal stopped the run; a replay goes further."""
 
 
 WHOLE: Final[frozenset[str]] = frozenset(Ending) - {Ending.INTERRUPTED}
-"""The endings to which a replay comes by itself."""
+"""The endings that a replay reaches too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,4 +71,4 @@ class Finding:
 
 
 NOBODY = Finding(Status.UNDECIDED, "no hospital is correct")
-"""Of a run in which nothing could be held: no hospital follows the protocol to the end."""
+"""The finding of a run in which no hospital follows the protocol to the end."""

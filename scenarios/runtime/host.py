@@ -19,7 +19,6 @@ from .driver import NodeDriver
 from .instances import InstanceConfig
 from .own_adversary import OwnAdversary
 from .payload import (
-    Answered,
     Compute,
     Effects,
     Finished,
@@ -29,6 +28,7 @@ from .payload import (
     Payload,
     Post,
     Refused,
+    Synced,
     SyncRequest,
     Wait,
 )
@@ -51,15 +51,13 @@ class Host:
         self.instance = config.instance
         """Its name in the run."""
         self.node = NodeId(hospital_of(config.instance))
-        """The hospital whose key it has."""
+        """The hospital whose key it uses."""
         self.payload = payload
-        """What it agrees about."""
+        """The subject of the agreement."""
         self.event_count = 0
         """Messages and timers that it handled."""
         self.timers = Timers(context.clock, self._expire)
-        """What is to wake it."""
         self.processor = Processor(context.clock)
-        """Its computing time."""
         self._handle = payload.handle
         self._config = config
         self._context = context
@@ -77,16 +75,16 @@ class Host:
 
     @property
     def waits(self) -> bool:
-        """Whether its node has a timer: the protocol may go on by itself."""
+        """Whether its node has a timer, so that the protocol may continue without a message."""
         return any(name not in (BEHIND, REPEAT) for _, name in self.timers.due())
 
     def join(self) -> None:
-        """Let the host `start` at this time, and stop and run again when it is to."""
+        """Schedule the start of the host, and its crashes and recoveries."""
         self._context.clock.call(0, self.start)
         self._schedule()
 
     def begin_again(self) -> None:
-        """After a barrier: run from what is on the disk alone, unless it is to be down."""
+        """After a barrier: restart from the disk, unless the host is down at this time."""
         self._sync.forget()
         self._schedule()
         if self._config.is_down(self._context.clock.now_us):
@@ -95,7 +93,7 @@ class Host:
             self._context.clock.call(0, self.recover)
 
     def _schedule(self) -> None:
-        """Have it stop and run again when it is to, as far as that is still to come."""
+        """Schedule the remaining crashes and recoveries."""
         clock = self._context.clock
         for time_us, runs in self._config.turns(clock.now_us):
             clock.call(time_us - clock.now_us, self.recover if runs else self.crash)
@@ -106,19 +104,19 @@ class Host:
         self._next()
         self._settle()
 
-    def stand(self, slot: int, due: Iterable[Due], *, decided: bool) -> None:
-        """Stand in a slot as before, with its timers: the node and the payload do already."""
+    def restore(self, slot: int, due: Iterable[Due], *, decided: bool) -> None:
+        """Restore the slot and the timers; the caller restores the node and the payload."""
         driver = self._driver
         driver.slot, driver.open, driver.decided = slot, not decided, None
         self.timers.restore(due, slot)
 
     def hold(self, by: OwnAdversary | None) -> int:
-        """Be held by an adversary, or by nobody; the first slot in which that changes anything."""
+        """Let an adversary control the host, or none; return the first slot that this affects."""
         self._driver.hold(by)
         return self._driver.slot + (not self._driver.open)
 
     def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
-        """Sign and send what an adversary wants said."""
+        """Sign and send an adversary's statement."""
         self._broadcaster.dictate(statement, receivers)
 
     def receive(self, sender: str, message: Message) -> None:
@@ -132,12 +130,12 @@ class Host:
         self.processor.after(self.payload.effort(message), self._deliver, sender, message)
 
     def crash(self) -> None:
-        """Stop."""
+        """Trace the crash, and halt."""
         self._driver.note("crash")
         self.halt()
 
     def halt(self) -> None:
-        """Forget all that is not on the disk."""
+        """Discard all state that is not on the disk."""
         if self.processor.down:
             return
         self.processor.crash()
@@ -147,7 +145,7 @@ class Host:
         self.payload.stop()
 
     def recover(self) -> None:
-        """Run again, from what is on the disk."""
+        """Restart from the disk, and ask the peers for missed decisions."""
         driver = self._driver
         self.processor.recover()
         self.payload.start()
@@ -155,26 +153,26 @@ class Host:
         self._sync.unanswered = True
         self._next()
         driver.note("recover", height=driver.slot - 1)
-        # Who has finished asks, too: that tells the others that they are behind.
+        # A finished host asks too: its request shows the others that they lag.
         self._sync.ask(driver.slot)
         if driver.open:
-            self._sync.watch(driver.slot)
+            self._sync.ask_later(driver.slot)
         self._settle()
 
-    def leave(self) -> None:
-        """Let go of the context when the run is over, so that both can be freed at once."""
+    def close(self) -> None:
+        """Break the reference cycles of a finished run, so that it is freed at once."""
         self.timers.forget()
         del self._context, self._broadcaster, self.timers, self._driver, self._sync
 
     # Slots
 
     def _settle(self) -> None:
-        """Go on to the next slot while the open one is decided."""
+        """Record decisions and open the next slot, until a slot stays undecided."""
         driver = self._driver
         while driver.decided is not None:
             effects = self.payload.decided(driver.decided)
             if effects is None:
-                self._sync.watch(driver.slot)
+                self._sync.ask_later(driver.slot)
                 return
             driver.decided = None
             self._carry(effects)
@@ -225,14 +223,14 @@ class Host:
         if slot == driver.slot:
             self._carry(self._handle(sender, message))
             if message.waiting and not driver.open:
-                self._sync.show(sender, slot, driver.slot)
+                self._sync.send_decision(sender, slot, driver.slot)
         elif slot is None and not isinstance(message, SyncRequest):
             self._carry(self._handle(sender, message))
         elif not self._sync.take(sender, message, driver.slot, is_open=driver.open):
             reason = f"more than {WAITING_MAX} messages of this sender wait"
             driver.note("refuse", **{"from": sender, "reason": reason})
 
-    # What the payload wants
+    # Effects of the payload
 
     def _resume(self, effects: Effects) -> None:
         self._carry(effects)
@@ -248,8 +246,8 @@ class Host:
                     self.processor.after(cost, self._due, key, slot)
                 case Wait(delay_us=delay_us, key=key, slot=slot):
                     self.processor.at(delay_us, self._due, key, slot)
-                case Answered(slot=slot, moved=moved):
-                    self._answered(slot, moved=moved)
+                case Synced(slot=slot, moved=moved):
+                    self._synced(slot, moved=moved)
                 case Passed(message=message):
                     self._take("", message)
                 case Refused(node=node, reason=reason):
@@ -257,8 +255,8 @@ class Host:
                 case _:
                     self._driver.feed(effect)
 
-    def _answered(self, slot: int, *, moved: bool) -> None:
-        """Go on where others have got to; ask for the rest."""
+    def _synced(self, slot: int, *, moved: bool) -> None:
+        """Continue after the adopted decisions, and ask for the remaining ones."""
         self._sync.unanswered = False
         if moved:
             self._next()
@@ -279,5 +277,5 @@ class Host:
         elif timer != BEHIND:
             driver.feed(TimerExpired(slot, timer))
         elif driver.open:
-            self._sync.look(driver.slot, decided=driver.decided is not None)
+            self._sync.ask_if_behind(driver.slot, decided=driver.decided is not None)
         self._settle()

@@ -12,32 +12,32 @@ from ..scenario.faults import Crash, Fault, hospital_of
 
 @dataclass(frozen=True, slots=True)
 class InstanceConfig:
-    """Where one instance stands, and how it departs from the protocol."""
+    """The peers of one instance, and its deviations from the protocol."""
 
     instance: str
     """Its name in the run: the hospital's, or the hospital's with ``/twin``."""
     peers: tuple[str, ...]
     """Every instance of another hospital."""
     interposer: Interposer | None = None
-    """What stands between a liar's node and everybody else."""
+    """Rewrites the statements of a Byzantine instance."""
     claimed: tuple[QuorumSet, ...] = ()
-    """The quorum sets that liars claim towards it."""
+    """The false quorum sets that Byzantine peers announce to it."""
     crashes: tuple[tuple[int, int | None], ...] = ()
-    """When it stops and when it runs again, in microseconds; None for never."""
+    """The times of each crash and recovery, in microseconds; None for no recovery."""
 
     def instances_of(self, *hospitals: str) -> tuple[str, ...]:
         """The peers that run under the keys of these hospitals, twins included."""
         return tuple(peer for peer in self.peers if hospital_of(peer) in hospitals)
 
     def is_down(self, now_us: int) -> bool:
-        """Whether it has stopped before a time and does not run yet."""
+        """Whether it crashed before this time and has not recovered."""
         return any(
             crash_us < now_us and (recover_us is None or recover_us >= now_us)
             for crash_us, recover_us in self.crashes
         )
 
     def turns(self, now_us: int) -> Iterator[tuple[int, bool]]:
-        """Yield when it stops or runs again, from a time on, and whether it runs then."""
+        """Yield the time of each remaining crash or recovery, and whether it runs afterwards."""
         for crash_us, recover_us in self.crashes:
             if crash_us >= now_us:
                 yield crash_us, False

@@ -8,33 +8,33 @@ from tclearn.consensus.quorums.masks import Trust
 from tclearn.crypto.keys.identity import NodeId, natural
 
 WAIT_US_MAX = 1_800_000_000
-"""Where a timeout that doubles stops: half an hour."""
+"""The cap on a doubling timeout: half an hour."""
 
 
 @dataclass(frozen=True)
 class Me:
-    """What a hospital knows of itself and of the others."""
+    """A hospital's name, quorum sets and timeouts, as its protocol receives them."""
 
     name: NodeId
     """Its name."""
     trust: Trust
     """The quorum sets."""
     wait_us: int
-    """How long it is to wait at first, in microseconds: `protocol.round_timeout`."""
+    """The first timeout, in microseconds: `protocol.round_timeout`."""
     authority: NodeId | None = None
-    """Who decides for all, with the protocol `authority`."""
+    """The hospital that decides for all under the protocol `authority`."""
     wait_max_us: int = WAIT_US_MAX
-    """Where a timeout that doubles stops."""
+    """The cap on a doubling timeout."""
 
     @cached_property
     def hospitals(self) -> tuple[NodeId, ...]:
-        """Everybody, itself included, in the order in which they take turns."""
+        """All hospitals, this one included, in the order in which they lead."""
         return tuple(sorted(self.trust.nodes, key=natural))
 
     def convinced(self, by: Iterable[NodeId]) -> bool:
-        """Whether these contain a quorum that it trusts: more than two thirds, for example."""
+        """Whether these hospitals contain a quorum of this one, such as more than two thirds."""
         return self.trust.convinces(self.name, self.trust.members(by))
 
     def blocked(self, by: Iterable[NodeId]) -> bool:
-        """Whether no quorum is without these: one of them is honest, or all is lost."""
+        """Whether these hospitals block every quorum; within the fault bound, one is honest."""
         return self.trust.blocks(self.name, self.trust.members(by))

@@ -12,36 +12,36 @@ from tclearn.crypto.keys.identity import NodeId
 
 
 def _line() -> int:
-    """The line of the user's file that makes a move, for messages about it."""
+    """The line of the user's file that makes a move, for error messages."""
     return sys._getframe(2).f_lineno
 
 
 @dataclass(frozen=True)
 class CoalitionView:
-    """What an adversary knows from the beginning."""
+    """The adversary's knowledge at the start of a run."""
 
     hospitals: tuple[NodeId, ...]
-    """All of them, in the order in which they take turns."""
+    """All hospitals, in the order in which they lead."""
     named: tuple[NodeId, ...]
-    """Those that the scenario names: it may corrupt these, or others."""
+    """The hospitals that the scenario names; the adversary may corrupt these or others."""
     trust: Trust
-    """Whom each hospital trusts."""
+    """The quorum sets."""
     chance: Random
-    """All chance that it has: the same in every replay."""
+    """The adversary's only source of randomness, so that replays repeat it."""
 
     @property
     def budget(self) -> int:
-        """How many hospitals it may hold at once."""
+        """The number of hospitals that the adversary may control at once."""
         return len(self.named)
 
     def convinced(self, hospital: NodeId, by: Iterable[NodeId]) -> bool:
-        """Whether some hospitals contain a quorum that one trusts."""
+        """Whether some hospitals contain a quorum of a given hospital."""
         return self.trust.convinces(hospital, self.trust.members(by))
 
 
 @dataclass(frozen=True, slots=True)
 class Start:
-    """The run begins, and nobody is corrupted."""
+    """The run begins; no hospital is corrupted."""
 
     now_us: int
     """The simulated time, in microseconds."""
@@ -49,50 +49,48 @@ class Start:
 
 @dataclass(frozen=True, slots=True)
 class Corrupted:
-    """A hospital is held from now on."""
+    """The adversary controls a hospital from now on."""
 
     now_us: int
     hospital: NodeId
     slot: int
-    """The slot that is open for it."""
+    """The hospital's open slot."""
 
 
 @dataclass(frozen=True, slots=True)
 class Heard:
-    """A hospital that is held was told something."""
+    """A corrupted hospital received a statement."""
 
     now_us: int
     hospital: NodeId
     sender: NodeId
-    """Who signed it."""
+    """The signer."""
     statement: Statement
-    """What it says."""
 
 
 @dataclass(frozen=True, slots=True)
 class Speaks:
-    """A hospital that is held would say something to all; nothing is sent but by `Send`."""
+    """A corrupted hospital's protocol wants to broadcast; only `Send` sends anything."""
 
     now_us: int
     hospital: NodeId
     statement: Statement
-    """What its protocol says."""
     values: tuple[Digest, ...]
-    """What the slot may be decided for, as far as the hospital knows it."""
+    """The values of the slot that the hospital knows."""
 
 
 @dataclass(frozen=True, slots=True)
 class Woken:
-    """The time is over that a `Wake` asked for."""
+    """The delay of a `Wake` has passed."""
 
     now_us: int
     name: str
-    """The name that it gave."""
+    """The name given in the `Wake`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Corrupt:
-    """Hold a hospital from now on."""
+    """Control a hospital from now on."""
 
     hospital: NodeId
     line: int = field(default_factory=_line, repr=False, compare=False)
@@ -100,7 +98,7 @@ class Corrupt:
 
 @dataclass(frozen=True, slots=True)
 class Release:
-    """Let a hospital go: it follows the protocol again, and another one may be held."""
+    """Release a hospital: it follows the protocol again, and another may be corrupted."""
 
     hospital: NodeId
     line: int = field(default_factory=_line, repr=False, compare=False)
@@ -108,12 +106,12 @@ class Release:
 
 @dataclass(frozen=True, slots=True)
 class Send:
-    """Have a hospital that is held sign and send something."""
+    """Have a corrupted hospital sign and send a statement."""
 
     hospital: NodeId
     statement: Statement
     to: tuple[NodeId, ...] = ()
-    """To whom; to all others if empty."""
+    """The receivers; all other hospitals if empty."""
     line: int = field(default_factory=_line, repr=False, compare=False)
 
 
@@ -122,7 +120,7 @@ class Wake:
     """Wake the adversary later."""
 
     name: str
-    """What `Woken` says then."""
+    """Returned in `Woken`."""
     delay_us: int
     """In simulated microseconds."""
     line: int = field(default_factory=_line, repr=False, compare=False)

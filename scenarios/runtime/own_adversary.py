@@ -41,27 +41,28 @@ from .moves import (
 )
 
 MOVES_MAX: Final = 100_000
-"""Moves at one moment of simulated time: more would be an adversary that answers itself."""
+"""The limit on moves at one simulated instant; it stops an adversary that answers itself for ever.
+"""
 
 
-class Puppet(Protocol):
-    """An instance that can be held."""
+class Corruptible(Protocol):
+    """An instance that an adversary can corrupt."""
 
     instance: str
 
     def hold(self, by: "OwnAdversary | None") -> int:
-        """Be held by an adversary, or by nobody; the first slot in which that changes anything."""
+        """Let an adversary control the instance, or none; return the first affected slot."""
 
     def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
         """Sign and send something to some instances, or to all."""
 
 
 Changed = Callable[[NodeId, int, bool], None]
-"""Told of a hospital, from which slot on, and whether it is held."""
+"""Called with a hospital, the first affected slot, and whether the hospital is corrupted."""
 
 
 def adversary_in(faults: Sequence[Fault]) -> tuple[Own, tuple[OwnLie, ...]] | None:
-    """The user's adversary with a memory, and the faults that speak of it; None if there is none.
+    """The user's stateful adversary and the faults that name it; None if there is none.
 
     Raises:
         OwnCodeError: A file may not run, cannot be run, or has neither an adversary nor a lie.
@@ -72,7 +73,7 @@ def adversary_in(faults: Sequence[Fault]) -> tuple[Own, tuple[OwnLie, ...]] | No
 
 
 class OwnAdversary:
-    """Tells a user's adversary what happens, and does what it wants."""
+    """Reports events to a user's adversary, and carries out its moves."""
 
     def __init__(
         self,
@@ -83,24 +84,15 @@ class OwnAdversary:
         clock: Scheduler,
         changed: Changed,
     ) -> None:
-        """Hold nobody yet.
-
-        Args:
-            adversary: The class.
-            named: The hospitals that the scenario names, as many as it may hold.
-            trust: Whom each hospital trusts.
-            seed: Of the run.
-            clock: Simulated time.
-            changed: Told of whom it holds and lets go.
-        """
-        self.ever: set[NodeId] = set()
-        """Whom it has held at some time."""
+        """Start with no hospital corrupted; at most as many as are `named` can be at once."""
+        self.ever_corrupted: set[NodeId] = set()
+        """The hospitals that it has corrupted at any time."""
         self._file = adversary
         self._clock = clock
         self._changed = changed
         self._budget = len(named)
         self._held: set[NodeId] = set()
-        self._puppets: dict[NodeId, list[Puppet]] = {}
+        self._hosts: dict[NodeId, list[Corruptible]] = {}
         self._events: deque[Event] = deque()
         self._busy = False
         hospitals = tuple(sorted(trust.nodes, key=natural))
@@ -110,27 +102,27 @@ class OwnAdversary:
             lambda: adversary.made(coalition), "during construction", STEP_SECONDS_MAX
         )
 
-    def join(self, puppet: Puppet) -> None:
-        """Know an instance, before the run begins."""
-        self._puppets.setdefault(NodeId(hospital_of(puppet.instance)), []).append(puppet)
+    def join(self, host: Corruptible) -> None:
+        """Register an instance before the run begins."""
+        self._hosts.setdefault(NodeId(hospital_of(host.instance)), []).append(host)
 
     def start(self) -> None:
-        """Begin."""
+        """Send the adversary its first event."""
         self._tell(Start(self._clock.now_us))
 
     def heard(self, instance: str, event: Input) -> None:
-        """Hear what the node of a hospital is told that is held."""
+        """Report an input of a corrupted hospital's node."""
         if isinstance(event, Receive):
             hospital = NodeId(hospital_of(instance))
             self._tell(Heard(self._clock.now_us, hospital, event.sender, event.statement))
 
     def speaks(self, instance: str, statement: Statement, values: Sequence[Digest]) -> None:
-        """Hear what a hospital would say that is held."""
+        """Report a statement that a corrupted hospital's node wants to broadcast."""
         hospital = NodeId(hospital_of(instance))
         self._tell(Speaks(self._clock.now_us, hospital, statement, tuple(values)))
 
     def _tell(self, event: Event) -> None:
-        """Give the adversary an event; what follows from its moves comes after them."""
+        """Give the adversary an event; events that its moves cause come after all these moves."""
         self._events.append(event)
         if self._busy:
             return
@@ -160,7 +152,7 @@ class OwnAdversary:
 
         match move:
             case Corrupt(hospital=hospital):
-                if hospital not in self._puppets:
+                if hospital not in self._hosts:
                     refuse(f"expected to corrupt a hospital of the run, found {hospital!r:.60}")
                 if hospital in self._held:
                     return
@@ -174,11 +166,11 @@ class OwnAdversary:
                     check_recordable(statement)
                 except (Violation, KeyError) as error:
                     refuse(f"expected to send a statement, found {error}")
-                if not set(to) <= self._puppets.keys():
+                if not set(to) <= self._hosts.keys():
                     refuse(f"expected receivers of the run, found {to!r:.60}")
-                receivers = [each.instance for name in to for each in self._puppets[name]]
-                for puppet in self._puppets[hospital][:1]:
-                    puppet.dictate(statement, receivers if to else None)
+                receivers = [each.instance for name in to for each in self._hosts[name]]
+                for host in self._hosts[hospital][:1]:
+                    host.dictate(statement, receivers if to else None)
             case Wake(name=name, delay_us=delay_us) if type(delay_us) is int and delay_us > 0:
                 self._clock.call(delay_us, self._wake, name)
             case Release(hospital=hospital) | Send(hospital=hospital):
@@ -188,11 +180,11 @@ class OwnAdversary:
 
     def _hold(self, hospital: NodeId, *, held: bool) -> None:
         slot = 0
-        for puppet in self._puppets[hospital]:
-            slot = max(slot, puppet.hold(self if held else None))
+        for host in self._hosts[hospital]:
+            slot = max(slot, host.hold(self if held else None))
         if held:
             self._held.add(hospital)
-            self.ever.add(hospital)
+            self.ever_corrupted.add(hospital)
             self._events.append(Corrupted(self._clock.now_us, hospital, slot))
         else:
             self._held.remove(hospital)

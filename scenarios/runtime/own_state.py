@@ -16,24 +16,24 @@ _SHARED: Final = frozenset({str, bytes, Message, Growing, Me})
 
 
 class OwnStates:
-    """Takes the states of objects of one kind."""
+    """Takes snapshots of objects of one class."""
 
     def __init__(self) -> None:
         self._numbers = _Numbers()
 
     def taken(self, state: object) -> bytes:
-        """Take a state; raises what `pickle` does where something in it cannot be taken."""
+        """Take a snapshot; an object that cannot be pickled raises the error of `pickle`."""
         written = BytesIO()
         _Pickler(written, self._numbers).dump(state)
         return written.getvalue()
 
     def put_back(self, taken: bytes) -> Any:
-        """Return a state as it was."""
+        """Rebuild the state of a snapshot."""
         return _Unpickler(BytesIO(taken), self._numbers.values_in_order).load()
 
 
 class _Numbers(dict[object, int]):
-    """Numbers values as they are asked for."""
+    """Numbers values in the order of first use."""
 
     def __init__(self) -> None:
         self.values_in_order: list[object] = []

@@ -22,7 +22,7 @@ from .trace import Word
 
 @unique
 class Work(StrEnum):
-    """What computing time goes to, in the order in which a round needs it."""
+    """A kind of computation, in the order in which a round needs them."""
 
     TRAIN = "train"
     MASK = "mask"
@@ -36,17 +36,17 @@ class Work(StrEnum):
 
 
 Cost = Mapping[Work, int]
-"""Simulated microseconds by what they go to; empty where nothing is computed."""
+"""Simulated microseconds by kind of work; empty for no computation."""
 
 NO_COST: Cost = {}
 
 
 class Message(Protocol):
-    """What hosts send each other."""
+    """A message between hosts."""
 
     @property
     def slot(self) -> int | None:
-        """The slot that it belongs to; None for none: then it is handled whatever is open."""
+        """Its slot; None if it is handled in any slot."""
 
     @property
     def size_bytes(self) -> int:
@@ -59,15 +59,14 @@ class Message(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class SyncRequest(WireMessage):
-    """A host that is behind, or was down, asks what it missed. Not signed: it only asks."""
+    """A lagging or recovered host asks for missed decisions. The request is not signed."""
 
     node: NodeId
     """The host's hospital."""
     open_slot: int
-    """The slot that is open for it."""
+    """The host's open slot."""
     everything: bool
-    """Whether the receiver is to show how slots were decided; if not, it only repeats what it said
-    itself in the open slot."""
+    """Whether the receiver sends the decisions too, or only its own statements of the open slot."""
     size_bytes: int = 128
     """Bytes on the wire: chain, slot and name."""
 
@@ -86,19 +85,20 @@ class Opening:
     slot: int
     """Its number."""
     leader: NodeId
-    """Whose proposal counts."""
+    """The only node whose proposal counts."""
     absent: Digest
-    """The value if no candidate comes."""
+    """The value if no candidate arrives."""
     previous: Digest
-    """Something that the slots before decided, the same everywhere: the seed of SCP's lots."""
+    """A digest that earlier slots decided, equal at all nodes: the seed of SCP's leader election.
+    """
     excluded: frozenset[NodeId] = frozenset()
-    """Nodes that lead nothing in it."""
+    """Nodes that may not lead in this slot."""
     effects: Sequence["Effect"] = ()
-    """What is to be done once the node knows of the slot."""
+    """Carried out once the node has opened the slot."""
     others: bool = False
-    """Whether others decide it than the slot before: then a new node is needed."""
+    """Whether the members differ from those of the slot before, which requires a new node."""
     repeats: bool = False
-    """Whether a host says again what it said until the slot is decided."""
+    """Whether the host retransmits its statements until the slot is decided."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,11 +106,11 @@ class Finished:
     """All slots are decided, or this host decides none for now."""
 
     slot: int
-    """The one after the last."""
+    """The slot after the last one."""
     helps: bool = False
-    """Whether the node still takes in messages of the last slot, to help others decide it."""
+    """Whether the node still processes messages of the last slot, to help others decide it."""
     effects: Sequence["Effect"] = ()
-    """What is to be done all the same."""
+    """Carried out all the same."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,23 +118,21 @@ class Post:
     """Send a message."""
 
     receivers: tuple[str, ...]
-    """The instances that it is for; the same tuple each time is faster."""
+    """The receiving instances; passing the same tuple each time is faster."""
     message: Message
-    """The message."""
     cost: Cost = field(default_factory=dict)
-    """Computing time that has to be spent before."""
+    """The computing time spent before sending."""
 
 
 @dataclass(frozen=True, slots=True)
 class Compute:
-    """Spend computing time, after what is already under way; then call `Payload.due`."""
+    """Spend computing time after the pending jobs, then call `Payload.due`."""
 
     cost: Cost
-    """The time."""
     key: str
-    """Comes back."""
+    """Passed to `Payload.due`."""
     slot: int | None
-    """The slot that it is for: what is due after its decision is dropped. None for none."""
+    """The call is dropped once this slot is decided; None for never."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,57 +140,55 @@ class Wait:
     """Wait, then call `Payload.due`."""
 
     delay_us: int
-    """How long."""
     key: str
-    """Comes back."""
+    """Passed to `Payload.due`."""
     slot: int | None
     """See `Compute`."""
 
 
 @dataclass(frozen=True, slots=True)
-class Answered:
-    """A host that was asked has answered."""
+class Synced:
+    """A peer has answered a `SyncRequest`."""
 
     slot: int
-    """The slot that is open for it, or the one after its last."""
+    """The peer's open slot, or the one after its last."""
     moved: bool
-    """Whether the payload has taken decisions over from it: the next slot is to be opened."""
+    """Whether the payload has adopted decisions from the answer, so that the next slot opens."""
 
 
 @dataclass(frozen=True, slots=True)
 class Passed:
-    """A message came inside another one: take it in as if it had come by itself."""
+    """Handle a message that arrived inside another one."""
 
     message: Message
-    """The message."""
 
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """Something was not taken in."""
+    """A message was refused."""
 
     node: NodeId
-    """Whose it was."""
+    """Its author."""
     reason: str
     """One sentence."""
 
 
-Effect = Input | Post | Compute | Wait | Answered | Passed | Refused
-"""What a host does for its payload. An input is given to the node."""
+Effect = Input | Post | Compute | Wait | Synced | Passed | Refused
+"""An action of a host for its payload. An input goes to the node."""
 
 Effects = Sequence[Effect]
 
 
 class Payload(Protocol):
-    """What one host agrees about with the others. Each payload has its own message types."""
+    """The subject of a host's agreement. Each payload has its own message types."""
 
     verifies: bool
-    """Whether messages take an effort; where none does, they are taken in on a shorter way."""
+    """Whether messages take time to verify; if not, the network delivers them directly."""
     outsiders: frozenset[str]
-    """Instances that are sent nothing that belongs to a slot: what is said there is secret."""
+    """Instances that receive no messages of a slot, because these are for members only."""
 
     def start(self) -> None:
-        """Begin, or begin again after a crash: what is on the disk is all that is known."""
+        """Start, or restart after a crash with only the state on the disk."""
 
     def stop(self) -> None:
         """Forget everything that is not on the disk."""
@@ -201,79 +197,79 @@ class Payload(Protocol):
         """Open the slot after the last one that was decided."""
 
     def describe(self, message: Any) -> Mapping[str, Word] | None:
-        """What a trace says of a message that arrives; None where it keeps nothing of it."""
+        """The fields of the trace line for a delivery; None if it is not traced."""
 
     def effort(self, message: Any) -> Cost:
-        """What it takes to check a message."""
+        """The time for verifying a message."""
 
     def handle(self, sender: str, message: Any) -> Effects:
-        """Take in a message of the open slot, or of none."""
+        """Handle a message of the open slot, or of no slot."""
 
     def due(self, key: str, slot: int | None) -> Effects:
-        """Time that was asked for is over."""
+        """Continue after a `Compute` or a `Wait`."""
 
     def record(self, statement: Statement) -> None:
-        """Sign a statement of the node and keep it on the disk, before anybody hears it."""
+        """Sign a statement of the node, and write it to the disk before it is sent."""
 
     def said(self) -> Sequence[Statement]:
-        """What this node signed in the open slot, of each kind the newest; a crash keeps it.
+        """The newest statement of each kind that this node signed in the open slot.
 
-        A proposal is left out as long as what it is about is gone.
+        They survive a crash. A proposal is left out while its candidate is missing.
         """
 
     @property
     def signing(self) -> Cost:
-        """What a signature takes."""
+        """The time for one signature."""
 
     def wrap(
         self, statement: Statement, supporting: Sequence[tuple[NodeId, Statement]], *, again: bool
     ) -> Message | None:
-        """The message that carries a recorded statement; None where what it is about is gone."""
+        """The message for a recorded statement; None for a proposal without its candidate."""
 
     def lie(
         self, statement: Statement, supporting: Sequence[tuple[NodeId, Statement]], *, again: bool
     ) -> Message | None:
-        """The message that carries what a liar says in the place of its node."""
+        """The message that carries a Byzantine statement instead of the node's."""
 
     def values(self) -> Sequence[Digest]:
-        """What the open slot may be decided for, as far as it is known: liars name these."""
+        """The known values of the open slot, which Byzantine statements may name."""
 
     def validate(self, candidate: Digest) -> tuple[Cost, Validated] | None:
-        """This hospital's own judgement of a candidate; None if it does not have it."""
+        """This hospital's verdict on a candidate; None if it does not have the candidate."""
 
     def validated(self, answer: Validated) -> Effects:
-        """The node has taken a judgement in."""
+        """Continue after the node has received a verdict."""
 
     def accuse(self, accusation: Accuse) -> None:
-        """The node has caught another with two statements that contradict each other."""
+        """Handle two contradictory statements that the node has found."""
 
     def decided(self, value: Digest) -> Effects | None:
-        """Take the decision of the open slot in; None as long as it cannot be shown to others."""
+        """Record the decision of the open slot; None while its certificate is incomplete."""
 
     def serve(self, request: SyncRequest) -> tuple[Cost, Message | None]:
-        """Answer somebody who missed something."""
+        """Answer a lagging peer."""
 
 
-class Light:
-    """The parts of a payload for which nothing is computed and that needs no disk."""
+class MemoryPayload:
+    """Defaults for a payload that computes nothing and needs no disk."""
 
     verifies = False
     outsiders: frozenset[str] = frozenset()
     signing: Cost = NO_COST
 
     def start(self) -> None:
-        """Nothing is read: what was signed and decided is still here."""
+        """Read nothing: statements and decisions are still in memory."""
 
     def stop(self) -> None:
-        """Nothing is lost."""
+        """Lose nothing."""
 
     def effort(self, message: Any) -> Cost:
         """Nothing is signed, so nothing is verified."""
         return NO_COST
 
     def validated(self, answer: Validated) -> Effects:
-        """Nothing follows from it."""
+        """Return no effects."""
         return ()
 
     def accuse(self, accusation: Accuse) -> None:
-        """Whoever watches has seen it, too."""
+        """Do nothing: the checker sees both statements too."""

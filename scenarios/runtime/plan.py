@@ -28,35 +28,35 @@ from .own_adversary import adversary_in
 
 @dataclass(frozen=True, slots=True)
 class RunPlan:
-    """One run, whatever is agreed about in it."""
+    """The instances, faults and links of a run, for any payload."""
 
     configs: tuple[InstanceConfig, ...]
     """Every instance, sorted, with its misbehaviour."""
     links: Links
-    """The network, with what disturbs it."""
+    """The network with its faults."""
     lying: frozenset[NodeId]
-    """Hospitals that say what the protocol would not have them say."""
+    """Byzantine hospitals."""
     faulty: frozenset[NodeId]
-    """Those, and hospitals that stop for good."""
+    """Byzantine hospitals, and those that stop for good."""
     honest: frozenset[str]
     """Instances that follow the protocol."""
     correct: frozenset[str]
-    """Those of them that run to the end."""
+    """Honest instances that run to the end."""
     awaited: frozenset[str]
-    """Those of them that can decide without the others: with them a run ends."""
+    """Correct instances that can decide without the faulty ones; the run ends when they have."""
     loses_messages: bool
-    """Whether what is sent may never arrive, so that it is said again."""
+    """Whether messages can be lost, so that hosts retransmit."""
     adversary: tuple[Own, tuple[NodeId, ...]] | None
-    """A user's adversary with a memory, and the hospitals that the scenario names for it; whom it
-    holds is none of the above."""
+    """A user's stateful adversary, and the hospitals that the scenario names for it. The sets above
+    do not reflect its corruptions."""
     settled_us: int
-    """When links and hospitals are for good what they will be, in simulated microseconds."""
+    """The time of the last scheduled change of a link or a hospital, in simulated microseconds."""
 
     def repeats(self, *, last: bool) -> bool:
-        """Whether hospitals say again what they said until a slot is decided.
+        """Whether hospitals retransmit their statements until a slot is decided.
 
-        What they send may be lost. And a liar may tell it to some alone: whoever goes on shows the
-        others that they are behind, but after the last slot nobody does.
+        They do if messages can be lost. They also do in the last slot if a Byzantine hospital may
+        send selectively: no message of a later slot then shows a hospital that it lags.
         """
         return self.loses_messages or (last and bool(self.lying or self.adversary))
 
@@ -71,16 +71,9 @@ def plan_of(
     *,
     uniform: bool = True,
 ) -> RunPlan:
-    """Resolve a run.
+    """Resolve a run from expanded faults, and read the files that the network names.
 
-    Args:
-        hospitals: The hospitals.
-        instances: The hospitals and their twins.
-        quorum_sets: Those by which decisions count.
-        network: What links do to messages; the files that it names are read here.
-        faults: What goes wrong; splits expanded.
-        seed: What all chance is derived from.
-        uniform: See `links_of`.
+    `quorum_sets` are those by which decisions count. For `uniform`, see `links_of`.
 
     Raises:
         OwnCodeError: A user's adversary cannot be run.

@@ -22,21 +22,21 @@ from .own_protocol import OwnAgreement, rule_of
 from .own_state import OwnStates
 
 Turns = Literal["order", "lots"]
-"""How hospitals take turns in going first: one after the other, or by lots."""
+"""The choice of leaders: in rotation, or pseudorandomly."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProtocolKind:
-    """What there is to know of a protocol."""
+    """The description of a protocol."""
 
     make: Callable[[Me, Mapping[str, Any]], Restorable]
     """Makes the machine of a hospital, with the arguments that a scenario gives."""
     turns: Turns | None = None
-    """How hospitals take turns; None where nobody goes first."""
+    """The choice of leaders; None for a protocol without leaders."""
     phases: tuple[str, ...] = ()
-    """What it says, by the names of its kinds; of a user's file it is found out by a trial."""
+    """The names of its kinds of statement; a trial determines them for a user's protocol."""
     contradicts: Rule = contradiction
-    """Which two statements convict their signer."""
+    """The rule for two statements that convict their signer."""
 
 
 BUILT_IN: Final[Mapping[str, ProtocolKind]] = {

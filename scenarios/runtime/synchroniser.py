@@ -14,7 +14,7 @@ from .processor import Processor
 from .timers import Timers
 
 WAITING_MAX: Final = 10_000
-"""Messages of one sender that wait at most."""
+"""The limit on buffered messages per sender."""
 
 
 class Inbox:
@@ -27,7 +27,7 @@ class Inbox:
 
     def __init__(self) -> None:
         self.latest = 0
-        """The latest slot that anybody spoke of: others may have decided all before it."""
+        """The highest slot in any message: peers may have decided all slots before it."""
         self._waiting: dict[int, list[tuple[str, Message]]] = {}
         self._counts: Counter[str] = Counter()
 
@@ -41,7 +41,7 @@ class Inbox:
         return True
 
     def take(self, slot: int) -> list[tuple[str, Message]]:
-        """The messages of a slot that opens, in the order of their coming; what is older goes."""
+        """Remove and return the messages of a slot in order of arrival, and drop older ones."""
         if not self._waiting:
             return []
         taken = self._waiting.pop(slot, [])
@@ -51,20 +51,20 @@ class Inbox:
         return taken
 
     def clear(self) -> None:
-        """Forget everything: a crash."""
+        """Drop everything, as a crash does."""
         self._waiting.clear()
         self._counts.clear()
         self.latest = 0
 
 
 BEHIND: Final = "host/behind"
-"""The timer that ends a host's patience."""
+"""The timer after which a lagging host asks for missed decisions."""
 REPEAT: Final = "host/repeat"
-"""The timer that has a host say again what it last said."""
+"""The timer for retransmissions."""
 
 
 class Synchroniser:
-    """Asks for what its host missed, and shows others what they missed."""
+    """Requests the decisions that its host missed, and answers the requests of peers."""
 
     def __init__(
         self,
@@ -77,7 +77,7 @@ class Synchroniser:
         context: RunContext,
     ) -> None:
         self.unanswered = False
-        """Whether nobody has answered yet since a crash."""
+        """Whether no peer has answered since a crash."""
         self._node = node
         self._payload = payload
         self._inbox = inbox
@@ -89,27 +89,27 @@ class Synchroniser:
         self._asked = 0
 
     def forget(self) -> None:
-        """Begin to ask with the first peer again."""
+        """Send the next request for decisions to the first peer."""
         self._asked = 0
 
-    def watch(self, slot: int) -> None:
-        """Ask, unless the slot is over before patience ends."""
+    def ask_later(self, slot: int) -> None:
+        """Schedule a request, which is dropped if the slot is decided first."""
         if not self._timers.runs(BEHIND):
             self._timers.set(BEHIND, slot, self._patience_us)
 
-    def look(self, slot: int, *, decided: bool) -> None:
-        """Ask, if others are further or nobody has answered, until the slot is over."""
+    def ask_if_behind(self, slot: int, *, decided: bool) -> None:
+        """Send a request and schedule the next, if peers are ahead or none has answered."""
         if self._inbox.latest > slot or self.unanswered or decided:
             self.ask(slot)
-            self.watch(slot)
+            self.ask_later(slot)
 
     def repeat_from_now(self, slot: int) -> None:
-        """Say again what is said in a slot that opens, until it is decided."""
+        """Start the retransmissions of a slot that opens."""
         self._pause_us = self._patience_us
         self._timers.set(REPEAT, slot, self._pause_us)
 
     def repeat(self, slot: int) -> None:
-        """Say again what was said last in the open slot, or ask; ever later if nothing is lost."""
+        """Retransmit the newest statements, or else ask; back off unless links lose messages."""
         said = self._payload.said()
         for statement in said:
             self._broadcaster.repeat(statement)
@@ -119,7 +119,7 @@ class Synchroniser:
         self._timers.set(REPEAT, slot, self._pause_us)
 
     def ask(self, slot: int) -> None:
-        """Ask everybody for the open slot, and one of them, each in turn, for what was decided."""
+        """Ask all peers for their statements, and one peer, in rotation, for its decisions."""
         peers = self._broadcaster.peers
         chosen = self._asked % max(len(peers), 1)
         for some in (peers[:chosen], peers[chosen : chosen + 1], peers[chosen + 1 :]):
@@ -129,40 +129,36 @@ class Synchroniser:
         self._asked += 1
 
     def take(self, sender: str, message: Message, own_slot: int, *, is_open: bool) -> bool:
-        """Take in a question, or what was said of another slot than that of this host.
-
-        Returns:
-            Whether there was room for it.
-        """
+        """Handle a request, or a message of another slot; return False if the buffer is full."""
         if isinstance(message, SyncRequest):
             self.serve(sender, message, own_slot)
             self.compare(own_slot, message.open_slot, is_open=is_open)
         elif message.slot is not None and message.slot < own_slot:
             if message.waiting:
-                self.show(sender, message.slot, own_slot)
+                self.send_decision(sender, message.slot, own_slot)
         elif message.slot is not None and is_open:
             kept = self._inbox.keep(message.slot, sender, message)
-            self.watch(own_slot)
+            self.ask_later(own_slot)
             return kept
         return True
 
     def compare(self, own_slot: int, heard: int, *, is_open: bool) -> bool:
-        """Watch if others are further, now that somebody spoke of a slot; whether they are."""
+        """Note a peer's slot. If peers are ahead, schedule a request and return True."""
         self._inbox.latest = max(self._inbox.latest, heard)
         if not is_open or self._inbox.latest <= own_slot:
             return False
-        self.watch(own_slot)
+        self.ask_later(own_slot)
         return True
 
-    def show(self, sender: str, slot: int, own_slot: int) -> None:
-        """Show how a slot was decided to a sender that still waits for it."""
-        if sender:  # else it came inside the answer of somebody else
+    def send_decision(self, sender: str, slot: int, own_slot: int) -> None:
+        """Send the decision of a slot to a sender that still waits for it."""
+        if sender:  # else it came inside another host's answer
             request = SyncRequest(NodeId(hospital_of(sender)), slot, everything=True)
             self.serve(sender, request, own_slot)
 
     def serve(self, asker: str, request: SyncRequest, own_slot: int) -> None:
-        """Answer a request, unless this host says nothing in the slot that it is in."""
-        if request.node != hospital_of(asker):  # who asks is known by the way that it came
+        """Answer a request, unless this host is silent in its open slot."""
+        if request.node != hospital_of(asker):  # the channel authenticates the asker
             request = replace(request, node=NodeId(hospital_of(asker)))
         cost, answer = self._payload.serve(request)
         if answer is not None and not self._broadcaster.mute(own_slot):

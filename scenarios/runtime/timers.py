@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from .clock import Scheduler
 
 Due = tuple[int, str]
-"""When a timer runs out, and its name."""
+"""The expiry time and the name of a timer."""
 
 
 class Timers:
@@ -21,7 +21,7 @@ class Timers:
         self._number = 0
 
     def set(self, name: str, slot: int, delay_us: int) -> None:
-        """Let a timer run, in the place of one of the same name."""
+        """Start a timer, replacing one of the same name."""
         self._number += 1
         self._running[name] = self._clock.now_us + delay_us, slot, self._number
         self._clock.call(delay_us, self._wake, name, self._number)
@@ -31,25 +31,25 @@ class Timers:
         return name in self._running
 
     def cancel(self, name: str) -> None:
-        """Forget a timer, if one of this name runs."""
+        """Cancel a timer, if it runs."""
         self._running.pop(name, None)
 
     def forget(self) -> None:
-        """Forget all of them."""
+        """Cancel all timers."""
         self._running.clear()
 
     def due(self) -> tuple[Due, ...]:
-        """The timers that run, in the order in which they run out."""
+        """The running timers, in order of expiry."""
         return tuple(sorted((due_us, name) for name, (due_us, _, _) in self._running.items()))
 
     def restore(self, due: Iterable[Due], slot: int) -> None:
-        """Let these timers of a slot run, and no others."""
+        """Replace all timers by these timers of a slot."""
         self._running.clear()
         for due_us, name in due:
             self.set(name, slot, due_us - self._clock.now_us)
 
     def ring(self, name: str) -> None:
-        """Let a timer run out."""
+        """Let a timer expire now."""
         _, slot, _ = self._running.pop(name)
         self._expire(name, slot)
 

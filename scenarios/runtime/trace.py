@@ -21,7 +21,7 @@ DIGEST_CHARACTERS = 16
 
 Word = str | int | bool | None
 Hear = Callable[[int, str, str, Mapping[str, Word]], None]
-"""Told of a line: time, event, instance, and the rest."""
+"""Called for each trace line with time, event, instance and the other fields."""
 
 
 class TraceWriter:
@@ -30,12 +30,9 @@ class TraceWriter:
     def __init__(
         self, path: Path | None, hear: Hear | None = None, kept_bytes: int | None = None
     ) -> None:
-        """Start a trace, or go on with one.
+        """Start a trace, or continue one after its first `kept_bytes`.
 
-        Args:
-            path: A new file; None where only the digest is asked for.
-            hear: Told of every line, too.
-            kept_bytes: How much of a trace that is there is kept; None for a new one.
+        Without a `path`, only the digest is computed. `hear` receives every line too.
 
         Raises:
             StoreError: When the file cannot be written.
@@ -74,7 +71,7 @@ class TraceWriter:
             self._hear(time_us, event, instance, words)
 
     def _go_on(self, path: Path, kept_bytes: int) -> None:
-        """Cut what was written after a barrier, and take in what was written before."""
+        """Truncate the trace at a barrier, and hash the lines before it."""
         with path.open("r+b") as file:
             file.truncate(kept_bytes)
             for line in file:
@@ -82,7 +79,7 @@ class TraceWriter:
                 self.event_count += 1
 
     def mark(self) -> int:
-        """Write what is left, and say how many bytes there are.
+        """Flush the trace, and return its size in bytes.
 
         Raises:
             StoreError: When it cannot be written.
@@ -98,7 +95,7 @@ class TraceWriter:
         return Digest(self._state.digest())
 
     def close(self) -> None:
-        """Write what is left.
+        """Flush and close the file.
 
         Raises:
             StoreError: When it cannot be written.
@@ -121,7 +118,7 @@ class TraceWriter:
 
 
 def words_of(statement: Statement) -> dict[str, Word]:
-    """What a trace line shows of a statement, digests by their beginnings."""
+    """The fields of a statement in a trace line, with shortened digests."""
     match statement:
         case Proposal():
             return {"candidate": short(statement.candidate)}

@@ -20,7 +20,7 @@ Shown = tuple[tuple[NodeId, PbftStatement], ...]
 def counted_changes(
     log: Log, view: int, is_proven: Callable[[Prepared], bool]
 ) -> dict[NodeId, tuple[ViewChange, ...]]:
-    """The view changes to a view whose claims are proven by statements that are held."""
+    """The view changes to a view whose claims the received statements prove."""
     changes = log.changes.get(view, {})
     claims = {claim_of(change) for faces in changes.values() for change in faces}
     proven = {claim for claim in claims if claim is None or is_proven(claim)}
@@ -40,14 +40,14 @@ def proof_of(log: Log, trust: Trust, node: NodeId, key: Prepared | None) -> Show
 
 
 def grounds_of(log: Log, trust: Trust, node: NodeId, changes: Mapping[NodeId, ViewChange]) -> Shown:
-    """Others' statements on which a new view rests: each proof, then the view changes."""
+    """The statements of others that a new view rests on: each proof, then the view changes."""
     claims = {claim for change in changes.values() if (claim := claim_of(change))}
     proofs = [each for claim in sorted(claims) for each in proof_of(log, trust, node, claim)]
     return (*proofs, *(item for item in sorted(changes.items()) if item[0] != node))
 
 
 def shown_decision(log: Log, trust: Trust, node: NodeId, view: int) -> tuple[Output, ...]:
-    """Show a node that asks for another view that the slot is decided, once for each view."""
+    """Send the decision to a node that asks for another view, once per view."""
     # The paper's stragglers fetch a stable checkpoint; with one slot the commits are that.
     if log.decided is None or view <= log.helped:
         return ()

@@ -28,35 +28,30 @@ Prepared = tuple[int, Digest]
 
 
 def claim_of(change: ViewChange) -> Prepared | None:
-    """What a view change says was prepared last at its sender."""
+    """The last prepared value that a view change claims."""
     if change.prepared_view is None or change.prepared_value is None:
         return None
     return change.prepared_view, change.prepared_value
 
 
 def last_prepared(changes: Iterable[ViewChange]) -> Prepared | None:
-    """What a new view has to carry on: of all claims the one of the highest view."""
+    """The value that a new view must carry: the claim of the highest view."""
     # PBFT (TOCS 2002) 4.4: O holds a pre-prepare for the highest numbered view in V.
     return max((claim for change in changes if (claim := claim_of(change))), default=None)
 
 
 def rank(change: ViewChange) -> tuple[Prepared, ...]:
-    """An order of view changes by what they claim; no claim comes first."""
+    """An order of view changes by their claims; no claim comes first."""
     claim = claim_of(change)
     return () if claim is None else (claim,)
 
 
 def carries(value: Digest, changes: Iterable[Sequence[ViewChange]]) -> bool | None:
-    """Whether a new view with this value carries on what was prepared last.
+    """Whether a new view with this value carries the last prepared value.
 
-    Args:
-        value: What the new view proposes.
-        changes: Of each node on which it rests the view changes to this view: one, if it is
-            correct. A new view does not say which one of a faulty node it rests on; any will do,
-            as the paper's primary may have received any.
-
-    Returns:
-        None if it had to carry on another value; False if nothing had to be carried on.
+    `changes` has the view changes of each node that the new view names: one, if the node is
+    correct. Of a faulty node's several any will do, because the paper's primary may have received
+    any. The result is None if another value had to be carried, and False if none had to be.
     """
     faces = list(changes)
     forced = last_prepared(min(each, key=rank) for each in faces)
@@ -67,12 +62,12 @@ def carries(value: Digest, changes: Iterable[Sequence[ViewChange]]) -> bool | No
 
 
 def is_list_of_nodes(names: Sequence[NodeId]) -> bool:
-    """Whether names are sorted, each once, as a new view is to list them."""
+    """Whether names are sorted and unique, as a new view must list them."""
     return all(before < after for before, after in pairwise(names))
 
 
 def malformed(statement: PbftStatement) -> str | None:
-    """Why a statement cannot have come from a correct node, whatever else was said; else None."""
+    """Why no correct node signs this statement in any state; None if one may."""
     match statement:
         case ViewPrepare() | ViewCommit():
             least = 0
@@ -96,10 +91,10 @@ def malformed(statement: PbftStatement) -> str | None:
 
 
 def contradicts(first: PbftStatement, second: PbftStatement) -> str | None:
-    """Why no correct node signs both statements, in whichever order; None if one may.
+    """Why no correct node signs both statements, in either order; None if one may.
 
-    What two statements cannot show: a correct node that prepared in view v and then left it signs
-    the same two statements as a faulty one that left v and prepared in it afterwards.
+    Two statements cannot show every fault. A correct node that prepared in view v and then left it
+    signs the same pair as a faulty node that left v and then prepared in it.
     """
     if first.slot != second.slot or first == second:
         return None
@@ -135,7 +130,7 @@ def _accepted(statement: Statement) -> Prepared | None:
 
 
 def _forgotten(prepared: Prepared, change: ViewChange) -> str | None:
-    """Whether a view change leaves out what its sender had prepared (amnesia)."""
+    """Whether a view change omits a value that its sender had prepared (amnesia)."""
     view = prepared[0]
     if view >= change.view:
         return None

@@ -9,14 +9,14 @@ from ...messages import CancelTimer, Output, SetTimer
 from .log import Log
 
 VIEW_TIMER = "view"
-"""Runs out when a view did not decide in time, or was not opened in time."""
+"""Expires when a view did not decide in time, or was not opened in time."""
 DOUBLINGS_MAX = 32
-"""How often a timeout doubles at most; the cap of `PbftTimeouts` comes first in practice."""
+"""The limit on doublings of a timeout; in practice the cap of `PbftTimeouts` comes first."""
 
 
 @dataclass(frozen=True, slots=True)
 class PbftTimeouts:
-    """How long a node waits for a view, in simulated microseconds."""
+    """A node's timeouts for a view, in simulated microseconds."""
 
     request_us: int
     """In view 0, from the first sign that the slot has something to decide."""

@@ -28,15 +28,15 @@ from .searching import BallotGroup, BallotTally, boundaries_of, candidates_of, h
 from .timeouts import BALLOT_TIMER, ScpTimeouts
 
 ADVANCE_MAX = 50
-"""Transitions that may follow from one statement, one in another (stellar-core: the same)."""
+"""The limit on nested transitions that follow from one statement, as in stellar-core."""
 
 Snapshot = tuple[tuple[Hashable, ...], frozenset[tuple[NodeId, BallotStatement]]]
-"""The values of `_STATE`, and what each node said last."""
+"""The values of `_STATE`, and the latest statement of each node."""
 _STATE = (
     *("phase", "composite", "b", "p", "p_prime", "h", "c", "z"),
     *("_own", "_said", "_moved", "_heard", "_timer_runs", "_announced"),
 )
-"""What a node changes in the course of its ballots, besides its tally."""
+"""The mutable state of the ballots, besides the tally."""
 
 
 class Balloting:
@@ -51,16 +51,7 @@ class Balloting:
         timeouts: ScpTimeouts,
         tally: BallotTally,
     ) -> None:
-        """Open the ballots of a slot.
-
-        Args:
-            slot: The slot.
-            quorum_set: Digest of the node's own quorum set.
-            node: The node.
-            bit: Its bit.
-            timeouts: How long a counter lasts.
-            tally: For the latest statements.
-        """
+        """Open the ballots of a slot; `quorum_set` is the digest of the node's own."""
         self.tally = tally
         self.phase = Phase.PREPARE
         self.composite: Digest | None = None
@@ -90,7 +81,7 @@ class Balloting:
         return self.phase is Phase.EXTERNALIZE
 
     def receive(self, node: NodeId, bit: int, group: BallotGroup) -> tuple[Output, ...]:
-        """Take in the newest statement of another node."""
+        """Process the newest statement of another node."""
         tally = self.tally
         stirs = tally.record(node, bit, group)
         if not stirs or self.phase is Phase.EXTERNALIZE:
@@ -102,21 +93,21 @@ class Balloting:
         return outputs
 
     def nominate(self, composite: Digest) -> tuple[Output, ...]:
-        """Take over what nomination combined; the first time it becomes the first ballot."""
+        """Adopt nomination's composite value; the first one becomes the first ballot."""
         self.composite = composite
         if self.b is None:
             self._bump(1)
         return self._outputs()
 
     def expire(self) -> tuple[Output, ...]:
-        """The ballot's timer ran out: go on to the next counter."""
+        """The ballot's timer expired: go to the next counter."""
         self._timer_runs = False
         if self.b is not None and self.b.counter < COUNTER_MAX:
             self._bump(self.b.counter + 1)
         return self._outputs()
 
     def recall(self, statement: BallotStatement) -> tuple[Output, ...]:
-        """Take up one's own last statement after a crash, and say it again.
+        """Resume from this node's last statement after a crash, and send it again.
 
         Raises:
             ProtocolError: This node has already gone on without it.
@@ -131,20 +122,20 @@ class Balloting:
         return (Broadcast(statement), *self._outputs())
 
     def snapshot(self) -> Snapshot:
-        """Where this node's ballots stand."""
+        """The state of the ballots."""
         return tuple(getattr(self, each) for each in _STATE), self.tally.snapshot()
 
     def restore(self, snapshot: Snapshot, bits: Mapping[NodeId, int]) -> None:
-        """Stand there: of ballots of the same slot that were just opened."""
+        """Return to the state of a snapshot; the ballots must be newly opened for the same slot."""
         state, said = snapshot
         for name, value in zip(_STATE, state, strict=True):
             setattr(self, name, value)
         self.tally.restore(said, bits)
 
-    # Advancing: what one new statement lets this node do.
+    # Advancing: the transitions that one new statement allows.
 
     def _advance(self, hint: Pledge) -> None:
-        """Follow up one statement: another node's, or the own one that it led to."""
+        """Apply the rules to one new statement, of another node or of this one."""
         self._depth += 1
         if self._depth > ADVANCE_MAX:
             raise InvariantError(f"expected at most {ADVANCE_MAX} transitions from one statement")
@@ -293,9 +284,8 @@ class Balloting:
     def _catch_up(self, heard: int) -> bool:
         """Go to the lowest counter with no v-blocking set ahead (step 9).
 
-        Args:
-            heard: The counter that was heard last: only what is ahead of b can change anything,
-                as long as b stays where it was when this was asked last.
+        `heard` is the counter of the newest statement. Unless b has moved since the last call, only
+        a counter above b can change the result.
         """
         counter = self.b.counter if self.b is not None else 0
         if self.phase is Phase.EXTERNALIZE or (heard <= counter and not self._moved):
@@ -341,7 +331,7 @@ class Balloting:
             self.h = self.c = None
 
     def _restate(self) -> None:
-        """Count the own statement that the state now makes, and follow it up."""
+        """Count the statement that the new state makes, and apply the rules to it."""
         self.tally.changed()
         check_invariants(self.phase, self.b, self.p, self.p_prime, self.h, self.c)
         claim = (self._slot, self._quorum_set)
@@ -357,7 +347,7 @@ class Balloting:
             self._advance(group.meaning)
 
     def _outputs(self) -> tuple[Output, ...]:
-        """What a step lets out: the last own statement, the timer, the decision."""
+        """The outputs of a step: this node's last statement, the timer and the decision."""
         outputs: tuple[Output, ...] = ()
         if self._own is not self._said and self._own is not None and self.b is not None:
             self._said = self._own
@@ -387,7 +377,7 @@ class Balloting:
         return self.stop()
 
     def stop(self) -> tuple[Output, ...]:
-        """Forget the timer: the slot is decided, the next one opens, or the quorum is lost."""
+        """Cancel the timer: the slot is decided, the next one opens, or the quorum is lost."""
         if not self._timer_runs:
             return ()
         self._timer_runs = False

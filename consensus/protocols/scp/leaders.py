@@ -21,17 +21,17 @@ WEIGHT_MAX = 2**64 - 1
 """The weight of a node to itself: it is in each of its own slices."""
 
 ROUNDS_MAX = 1000
-"""Rounds without a new leader that are passed over at once (stellar-core: the same cap)."""
+"""The limit on rounds without a new leader that are skipped at once, as in stellar-core."""
 
 _DRAWS_MAX = 1 << 14
-"""How many draws are remembered: each node of a run makes the same ones."""
+"""The size of the cache of draws: all nodes of a run make the same ones."""
 
 _ELECTIONS_MAX = 1024
-"""How many electorates and leaders are remembered: the replications of a study repeat them."""
+"""The size of the caches of electorates and leaders: the replications of a study repeat them."""
 
 
 class Tag(IntEnum):
-    """What a draw is for."""
+    """The purpose of a draw."""
 
     NEIGHBOUR = 1
     PRIORITY = 2
@@ -40,7 +40,7 @@ class Tag(IntEnum):
 
 @lru_cache(_DRAWS_MAX)
 def draw(slot: int, previous: Digest, tag: Tag, round_number: int, subject: NodeId | Digest) -> int:
-    """The number of 64 bits that lots give to a node or a value in a round."""
+    """The pseudorandom 64-bit number of a node or a value in a round."""
     fields: list[Value] = [slot, previous, int(tag), round_number, subject]
     return int.from_bytes(digest("tclearn/nomination/v1", fields)[:8], "big")
 
@@ -73,7 +73,7 @@ def without(quorum_set: SliceMask, bit: int) -> SliceMask:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Electorate:
-    """Who may become a leader for one node, and how likely."""
+    """The possible leaders of one node, with their weights."""
 
     node: NodeId
     """The node that follows the leaders."""
@@ -103,11 +103,11 @@ class Electorate:
 
 @lru_cache(_ELECTIONS_MAX)
 def electorate_of(node: NodeId, trust: Trust, excluded: frozenset[NodeId]) -> Electorate:
-    """The electorate of a slot in which some nodes lead nobody but themselves."""
+    """The electorate of a slot in which the excluded nodes lead no other node."""
     leading = {node, *may_lead(trust.nodes, excluded)}
     weights = Electorate.of(node, trust).weights
     return Electorate(node, tuple(each for each in weights if each[0] in leading))
 
 
 leaders_of = lru_cache(_ELECTIONS_MAX)(Electorate.leaders)
-"""`Electorate.leaders`, remembered."""
+"""`Electorate.leaders`, cached."""

@@ -50,7 +50,7 @@ class _Slot:
     nomination: Nomination
     balloting: Balloting
     combined: int = 0
-    """How many candidates the composite is made of."""
+    """The number of candidates in the composite value."""
 
 
 Snapshot = tuple[
@@ -60,7 +60,7 @@ Snapshot = tuple[
     nomination.Snapshot,
     balloting.Snapshot,
 ]
-"""How the slot began, learned quorum sets, how many candidates were combined, both protocols."""
+"""The slot's `Begin`, learned quorum sets, the number of combined candidates, both protocols."""
 
 
 class ScpNode:
@@ -75,11 +75,8 @@ class ScpNode:
     ) -> None:
         """Make a node; `Begin` opens its first slot.
 
-        Args:
-            node: Its name.
-            trust: The quorum sets declared in the coalition.
-            timeouts: How long it waits; the draft's times if not given.
-            combine: Makes one value of the confirmed candidates, the same at every node.
+        The default timeouts are the draft's. `combine` makes one value of the confirmed candidates,
+        and must be the same at every node.
 
         Raises:
             ProtocolError: The node declares no quorum set.
@@ -94,7 +91,7 @@ class ScpNode:
         self._open: _Slot | None = None
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
-        """Take one input in and return what the shell is to do, in order.
+        """Process one input, and return the outputs for the shell in order.
 
         Raises:
             ProtocolError: When the shell opens a slot out of turn, speaks before any is open, or
@@ -120,7 +117,7 @@ class ScpNode:
                 return self._receive(slot, event.sender, event.statement)
 
     def snapshot(self) -> Snapshot:
-        """Where this node stands in the open slot.
+        """The state in the open slot.
 
         Raises:
             ProtocolError: Before any slot is open.
@@ -133,7 +130,7 @@ class ScpNode:
         return slot.begun, learned, slot.combined, *protocols
 
     def restore(self, snapshot: Snapshot, /) -> None:
-        """Stand there; what it only remembers of comparisons, it finds out again."""
+        """Return to the state of a snapshot; cached comparisons are recomputed."""
         begun, learned, combined, nomination, balloting = snapshot
         self._known = {**self._trust.masks, **dict(learned)}
         self._open = slot = self._opened(begun)
@@ -173,7 +170,7 @@ class ScpNode:
         )
 
     def _learn(self, quorum_set: QuorumSet) -> tuple[Output, ...]:
-        """Take in a quorum set that somebody claims; an insane one never counts."""
+        """Learn a claimed quorum set; an insane one never counts."""
         try:
             check_sane(quorum_set)
         except QuorumSetError:
@@ -197,7 +194,7 @@ class ScpNode:
         return ()
 
     def _recall(self, slot: _Slot, event: Recall) -> tuple[Output, ...]:
-        """Take up where this node stopped: the newest of each protocol says all it had reached."""
+        """Resume after a crash from the newest statement of nomination and of balloting."""
         said = [each for each in event.statements if each.slot == slot.slot]
         nominations = [each for each in said if isinstance(each, Nominate)]
         ballots = [each for each in said if isinstance(each, BallotStatement)]
@@ -241,11 +238,7 @@ class ScpNode:
         sender: NodeId,
         group: Group[StatementT, MeaningT],
     ) -> tuple[bool, tuple[Output, ...]]:
-        """Hold a statement against the rules and against the sender's latest one.
-
-        Returns:
-            Whether it is to be taken in, and what to say of it.
-        """
+        """Check a statement and compare it with the sender's latest; return whether it counts."""
         statement, latest = group.heard, tally.latest.get(sender)
         if not group.members:  # equal statements were checked when the first one came
             reason = self._what_is_wrong(statement)
@@ -266,7 +259,7 @@ class ScpNode:
         return malformed(statement)
 
     def _after_nomination(self, slot: _Slot, outputs: tuple[Output, ...]) -> tuple[Output, ...]:
-        """Hand the candidates over if there are new ones."""
+        """Pass new candidates to the ballot protocol."""
         candidates = slot.nomination.candidates
         if len(candidates) == slot.combined or slot.balloting.decided:
             return outputs

@@ -35,7 +35,7 @@ Combine = Callable[[frozenset[Digest]], Digest]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Nominated:
-    """A nomination, read."""
+    """A parsed nomination."""
 
     votes: frozenset[Digest]
     """X: votes to nominate these."""
@@ -44,12 +44,12 @@ class Nominated:
 
     @property
     def terms(self) -> Set[Hashable]:
-        """None: of others is asked only what the statement heard and this node itself name."""
+        """None: the queries concern only values that the newest statement or this node names."""
         return frozenset()
 
 
 def read(statement: Nominate) -> Nominated:
-    """What a nomination says."""
+    """Parse a nomination."""
     return Nominated(frozenset(statement.votes), frozenset(statement.accepted))
 
 
@@ -65,7 +65,7 @@ Snapshot = tuple[
     tuple[Nominate | None, Nominate | None],
     frozenset[tuple[NodeId, Nominate]],
 ]
-"""Leaders, candidates, justified values, votes, accepted values, progress, what was said."""
+"""Leaders, candidates, justified values, votes, accepted values, progress and statements."""
 
 
 class Nomination:
@@ -82,17 +82,9 @@ class Nomination:
         timeouts: ScpTimeouts,
         tally: NominateTally,
     ) -> None:
-        """Open the nomination of a slot.
+        """Open the nomination of a slot; `quorum_set` is the digest of the node's own.
 
-        Args:
-            slot: The slot.
-            previous: What the slots before decided: the seed of the lots.
-            absent: The value that says that no candidate came.
-            quorum_set: Digest of the node's own quorum set.
-            bit: The node's own bit.
-            electorate: The node and who may lead it.
-            timeouts: How long a round lasts.
-            tally: For the latest nominations.
+        For `previous` and `absent`, see `Begin`.
         """
         self.tally = tally
         self.leaders: set[NodeId] = set()
@@ -129,12 +121,12 @@ class Nomination:
         return self._outputs()
 
     def expire(self) -> tuple[Output, ...]:
-        """The round's timer ran out: draw further leaders."""
+        """The round's timer expired: draw further leaders."""
         self._timer_runs = False
         return self._next_round() if self._round else ()
 
     def receive(self, node: NodeId, bit: int, group: NominateGroup) -> tuple[Output, ...]:
-        """Take in the newest nomination of another node."""
+        """Process the newest nomination of another node."""
         tally = self.tally
         stirs = tally.record(node, bit, group)
         follows = not self.candidates and node in self.leaders
@@ -149,7 +141,7 @@ class Nomination:
         return self._outputs()
 
     def recall(self, statement: Nominate) -> tuple[Output, ...]:
-        """Take up one's own last nomination after a crash, and say it again.
+        """Resume from this node's last nomination after a crash, and send it again.
 
         Raises:
             ProtocolError: This node has already gone on without it.
@@ -164,7 +156,7 @@ class Nomination:
         return (Broadcast(statement),)
 
     def snapshot(self) -> Snapshot:
-        """Where this node's nomination stands."""
+        """The state of the nomination."""
         return (
             frozenset(self.leaders),
             frozenset(self.candidates),
@@ -177,7 +169,7 @@ class Nomination:
         )
 
     def restore(self, snapshot: Snapshot, bits: Mapping[NodeId, int]) -> None:
-        """Stand there: of a nomination of the same slot that was just opened."""
+        """Return to the state of a snapshot; the nomination must be new, and of the same slot."""
         leaders, candidates, justified, votes, accepted, progress, stated, said = snapshot
         self.leaders, self.candidates = set(leaders), set(candidates)
         self._justified = dict.fromkeys(justified)
@@ -210,7 +202,7 @@ class Nomination:
         return (*outputs, SetTimer(self._slot, NOMINATION_TIMER, delay))
 
     def _draw_leaders(self) -> None:
-        """Add the next round's leader; rounds that add none are over at once."""
+        """Add the next round's leader, and skip rounds that add none."""
         for _ in range(leaders.ROUNDS_MAX):
             self._round += 1
             if len(self.leaders) == len(self._electorate.weights):
@@ -231,9 +223,9 @@ class Nomination:
                 self._follow(group.meaning)
 
     def _follow(self, leader: Nominated) -> None:
-        """Vote for one more value of a leader: the justified one of the highest lot.
+        """Vote for one more value of a leader: the justified one with the highest draw.
 
-        Its accepted values go first: while it has justified ones, its votes are not looked at.
+        The leader's votes are considered only if none of its accepted values is justified.
         """
         valid = [value for value in leader.accepted if value in self._justified]
         if not valid:
@@ -247,7 +239,7 @@ class Nomination:
         return lot, value
 
     def _promote(self, heard: Nominated) -> None:
-        """Accept and confirm what a newest statement may have completed."""
+        """Accept and confirm the values that a new statement may have completed."""
         self._accept(heard.votes)
         if not heard.accepted <= heard.votes:
             self._accept(heard.accepted)
@@ -272,7 +264,7 @@ class Nomination:
         return self.tally.ratifies(lambda named: value in named.accepted)
 
     def _settle(self) -> None:
-        """Count one's own statement too, until it changes nothing; it only grows."""
+        """Count this node's own statement until that changes nothing; the statement only grows."""
         while True:
             own = self._own
             votes, accepted = len(self._votes), len(self._accepted)

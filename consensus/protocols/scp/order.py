@@ -27,7 +27,7 @@ NOMINATED_MAX = 4096
 """The most values that one nomination may name."""
 
 _MOVES_MAX = 4096
-"""How many pairs are remembered with what they are: all nodes of a run compare the same ones."""
+"""The size of the cache of comparisons: all nodes of a run compare the same pairs."""
 
 _RANK = {Prepare: 0, Confirm: 1, Externalized: 2}
 """PREPARE < CONFIRM < EXTERNALIZE."""
@@ -129,7 +129,7 @@ _Place = tuple[Ballot, Ballot, Ballot, int]
 
 
 def _place(statement: BallotStatement) -> _Place:
-    """Where a statement stands among those of its type; p' of CONFIRM is none, implicitly."""
+    """The position of a statement among those of its type; CONFIRM implicitly has no p'."""
     match statement:
         case Prepare():
             prepared = statement.prepared or NO_BALLOT
@@ -216,7 +216,7 @@ def _commit_is_kept(old: Prepare, new: Prepare) -> bool:
 
 
 def _commit_is_free(old: Prepare, new: Prepare) -> bool:
-    """Nobody votes to commit what its own vote to prepare aborted (step 3)."""
+    """A node never votes to commit a ballot that its own vote to prepare aborted (step 3)."""
     if not new.commit_counter or old.ballot.value == new.ballot.value:
         return True
     return old.ballot < Ballot(new.commit_counter, new.ballot.value)

@@ -13,7 +13,7 @@ from .pledges import NO_BALLOT, aborts, covers, is_compatible
 
 
 class Phase(Enum):
-    """How far a node is."""
+    """The phase of the ballot protocol."""
 
     PREPARE = auto()
     CONFIRM = auto()
@@ -29,7 +29,7 @@ def statement_of(
     h: Ballot | None,
     c: Ballot | None,
 ) -> BallotStatement:
-    """What a node says that stands there: its slot and quorum set, and its ballots."""
+    """The statement of a node with this slot, quorum set, phase and ballots."""
     low, high = c.counter if c is not None else 0, h.counter if h is not None else 0
     match phase:
         case Phase.PREPARE:
@@ -45,7 +45,7 @@ def standing_of(
 ) -> tuple[
     Phase, Ballot, Ballot | None, Ballot | None, Ballot | None, Ballot | None, Digest | None
 ]:
-    """Where a node stands that said this last: its phase, and b, p, p', h, c and z."""
+    """The state behind a statement: the phase, and b, p, p', h, c and z."""
     match statement:
         case Prepare(ballot=b, prepared=p, prepared_prime=p_prime):
             h = Ballot(statement.high_counter, b.value) if statement.high_counter else None
@@ -71,7 +71,7 @@ def check_invariants(
     h: Ballot | None,
     c: Ballot | None,
 ) -> None:
-    """Check what the rules keep true of b, p, p', h and c.
+    """Check the invariants of b, p, p', h and c.
 
     Raises:
         InvariantError: Naming what does not hold.

@@ -17,10 +17,10 @@ from tclearn.crypto.digest import Digest
 from ...statements import COUNTER_MAX, Ballot, BallotStatement, Confirm, Externalized, Prepare
 
 NO_BALLOT = Ballot(0, Digest(b""))
-"""Stands for b in a node's own statement before it has any: below all, compatible with none."""
+"""A node's b before its first ballot: below all ballots, and compatible with none."""
 
 _READ_MAX = 4096
-"""How many statements are remembered with what they say: all nodes of a run hear the same ones."""
+"""The size of the cache of parsed statements: all nodes of a run receive the same ones."""
 
 
 def is_compatible(first: Ballot, second: Ballot) -> bool:
@@ -40,10 +40,10 @@ def aborts(high: Ballot | None, low: Ballot) -> bool:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Pledge:
-    """A statement of the ballot protocol, read. A range is (lowest, highest), both included."""
+    """A parsed ballot statement. A range is (lowest, highest), both included."""
 
     value: Digest
-    """x of the ballots whose commit the statement speaks of."""
+    """x of the ballots whose commit the statement concerns."""
     counter: int
     """b.n; EXTERNALIZE counts as infinity."""
     votes_prepare: Ballot
@@ -55,11 +55,11 @@ class Pledge:
     accepts_commit: tuple[int, int] | None
     """Accepts the commit of these counters with ``value``."""
     ballots: tuple[Ballot, ...]
-    """What it votes to prepare or accepts as prepared, each ballot once, highest first."""
+    """The ballots that it votes to prepare or accepts as prepared, unique and highest first."""
     boundaries: tuple[int, ...]
     """Counters at which the set of nodes behind a commit may change."""
     terms: Set[Hashable] = field(init=False)
-    """``ballots`` and ``boundaries``, the latter with ``value``: what is asked because of it."""
+    """``ballots``, and ``boundaries`` with ``value``: the queries that this statement causes."""
 
     def __post_init__(self) -> None:
         commits = ((self.value, counter) for counter in self.boundaries)
@@ -99,7 +99,7 @@ class Pledge:
 
 
 def read(statement: BallotStatement) -> Pledge:
-    """What a statement says."""
+    """Parse a statement."""
     return _read(statement)
 
 

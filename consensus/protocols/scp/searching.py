@@ -20,7 +20,7 @@ def candidates_of(
 ) -> Sequence[Ballot]:
     """The useful ballots that ``tops`` may let this node prepare, highest first.
 
-    What lies below a top that is of no use is of no use either.
+    No ballot below a useless top is useful.
     """
     found: dict[tuple[int, Digest], Ballot] = {}  # hashed and sorted faster than ballots
     for top in tops:
@@ -45,11 +45,10 @@ def boundaries_of(tally: BallotTally, value: Digest) -> Sequence[int]:
 def highest_interval(
     boundaries: Sequence[int], holds: Callable[[int, int], bool]
 ) -> tuple[int, int] | None:
-    """The highest range of counters for which ``holds``, as long as it gets.
+    """The highest maximal range of counters for which ``holds`` is true.
 
-    Args:
-        boundaries: The counters that may bound it, highest first.
-        holds: Whether it holds of a lowest and a highest counter; of a part if of the whole.
+    `boundaries` are sorted highest first. If ``holds`` is true of a range, it must be true of every
+    part of it.
     """
     found: tuple[int, int] | None = None
     for counter in boundaries:

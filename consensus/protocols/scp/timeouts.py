@@ -10,9 +10,9 @@ Source: draft-mazieres-dinrg-scp-05, sections 3.4 and 3.6; stellar-core ``comput
 from dataclasses import dataclass
 
 NOMINATION_TIMER = "nomination"
-"""Runs out when the leaders so far gave no candidate."""
+"""Expires when the leaders so far gave no candidate."""
 BALLOT_TIMER = "ballot"
-"""Runs out when a quorum is at this ballot's counter and it still did not commit."""
+"""Expires when a quorum is at this ballot's counter and the ballot still did not commit."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,11 +22,11 @@ class ScpTimeouts:
     nomination_us: int = 1_000_000
     """Before the second round of nomination."""
     nomination_increment_us: int = 1_000_000
-    """What each further round of nomination waits longer."""
+    """The increment for each further round of nomination."""
     ballot_us: int = 1_000_000
     """Before the first ballot is abandoned, counted from hearing of a quorum on it."""
     ballot_increment_us: int = 1_000_000
-    """What each further counter waits longer."""
+    """The increment for each further counter."""
     longest_us: int = 1_800_000_000
     """The cap of both (stellar-core: 30 minutes)."""
 

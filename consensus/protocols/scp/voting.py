@@ -22,11 +22,11 @@ from ...statements import Externalized, ScpStatement
 
 
 class Meaning(Protocol):
-    """What a statement says, read."""
+    """A parsed statement."""
 
     @property
     def terms(self) -> Set[Hashable]:
-        """What is asked of all senders because one of them says it."""
+        """The terms about which this statement makes a node query all senders."""
         ...
 
 
@@ -34,10 +34,10 @@ StatementT = TypeVar("StatementT", bound=ScpStatement)
 MeaningT = TypeVar("MeaningT", bound=Meaning)
 
 _SINGLETON = SliceMask(threshold=0, validators=0, inner_sets=(), blocking=1)
-"""Stands for the quorum set {self} of each sender of EXTERNALIZE: satisfied wherever it is."""
+"""The quorum set {self} of each sender of EXTERNALIZE: satisfied wherever its sender is."""
 
 _MANY = 1 << 62
-"""More nodes than there are: what is lacking where nothing was asked."""
+"""More nodes than exist: the shortfall while no query was made."""
 
 
 @dataclass(slots=True, eq=False)
@@ -45,25 +45,25 @@ class Group(Generic[StatementT, MeaningT]):
     """Nodes whose latest statements are equal."""
 
     statement: StatementT
-    """What each of them said last."""
+    """Their latest statement."""
     meaning: MeaningT
-    """What that says, read once."""
+    """The statement, parsed once."""
     claim: Digest | None
-    """The quorum set that it claims; None for {sender}, which EXTERNALIZE stands for."""
+    """The quorum set that it claims; None for the {sender} of EXTERNALIZE."""
     heard: StatementT
-    """The equal object that was heard last: recognised without comparing."""
+    """The equal object that arrived last, which is recognised by identity."""
     members: int = 0
     """The bits of the nodes."""
     follows: "set[Group[StatementT, MeaningT] | None]" = field(default_factory=set)
-    """The groups from which a node was found to move here without fault; None for no group."""
+    """The groups from which a move to this one was found to be legal; None for no group."""
     quiet_version: int = -1
-    """The version of the tally in which the answers about this statement were all "no"."""
+    """The version of the tally in which all queries about this statement were false."""
     quiet_until: int = 0
-    """The number of the last message up to which they are."""
+    """The number of the last message up to which they stay false."""
 
 
 class Tally(Generic[StatementT, MeaningT]):
-    """The latest statement of each node in one slot, and what follows from them for one node."""
+    """The latest statement of each node in one slot, and one node's quorum queries over them."""
 
     def __init__(
         self,
@@ -73,15 +73,13 @@ class Tally(Generic[StatementT, MeaningT]):
     ) -> None:
         """Start without statements.
 
-        Args:
-            own: The quorum set of the node that judges.
-            known: The quorum sets that statements may claim, by digest; it may grow.
-            read: What a statement means, in the terms of the predicates.
+        `own` is the quorum set of the querying node. `known` has the quorum sets that statements
+        may claim, and may grow. `read` parses a statement for the predicates.
         """
         self.groups: dict[StatementT, Group[StatementT, MeaningT]] = {}
         """Each distinct latest statement with its senders."""
         self.latest: dict[NodeId, Group[StatementT, MeaningT]] = {}
-        """The group of each node that said anything."""
+        """The group of each node that has sent a statement."""
         self._own = own
         self._known = known
         self._read = read
@@ -95,7 +93,7 @@ class Tally(Generic[StatementT, MeaningT]):
         self._lacking = _MANY
 
     def group(self, statement: StatementT) -> Group[StatementT, MeaningT]:
-        """The group of a statement, a new one without members if nobody's latest is equal."""
+        """The group of a statement: a new, empty one if no node's latest statement is equal."""
         found = self._heard.get(id(statement))
         if found is not None and found.heard is statement:
             return found
@@ -109,11 +107,7 @@ class Tally(Generic[StatementT, MeaningT]):
         return Group(statement, self._read(statement), claim, statement)
 
     def record(self, node: NodeId, bit: int, group: Group[StatementT, MeaningT]) -> bool:
-        """Make a statement the latest one of a node.
-
-        Returns:
-            Whether it can turn an answer to yes; see `rest`.
-        """
+        """Make a statement a node's latest; return whether a query may become true (see `rest`)."""
         self._recorded += 1
         latest = self.latest
         old = latest.get(node)
@@ -144,7 +138,7 @@ class Tally(Generic[StatementT, MeaningT]):
         self._claims[claim] = self._claims.get(claim, 0) | bit
 
     def _open(self, group: Group[StatementT, MeaningT]) -> None:
-        """Begin a group; if more can be asked because of it, no answer stands."""
+        """Open a group; if it causes new queries, earlier results are invalid."""
         terms = group.meaning.terms
         there = [each.meaning.terms for each in self.groups.values()]
         if not any(terms <= some for some in there) and not terms <= frozenset().union(*there):
@@ -153,13 +147,13 @@ class Tally(Generic[StatementT, MeaningT]):
         self._heard[id(group.heard)] = group
 
     def snapshot(self) -> frozenset[tuple[NodeId, StatementT]]:
-        """What each node said last; in which order it came makes no difference."""
+        """The latest statement of each node, regardless of the order of arrival."""
         return frozenset((node, group.statement) for node, group in self.latest.items())
 
     def restore(
         self, said: Iterable[tuple[NodeId, StatementT]], bits: Mapping[NodeId, int]
     ) -> None:
-        """Take in what nodes said last: into a tally that holds nothing yet."""
+        """Fill an empty tally with the latest statements of a snapshot."""
         for node, statement in sorted(said, key=_by_node):
             self.record(node, bits[node], self.group(statement))
 
@@ -200,7 +194,7 @@ class Tally(Generic[StatementT, MeaningT]):
         if lacking > 0:
             for inner in own.inner_sets:
                 lacking -= is_slice(inner, members)
-            # What remains of the members is no larger: without a slice there, there is none.
+            # The quorum is a subset of the members: if they contain no slice, it has none.
             if lacking > 0:
                 return self._no(lacking)
         claims = [
@@ -212,27 +206,27 @@ class Tally(Generic[StatementT, MeaningT]):
     # Asking no more often than needed.
 
     def _no(self, lacking: int) -> bool:
-        """Answer no about some senders, of which at least so many are lacking."""
+        """Return False for a query, and note the least number of nodes that it lacked."""
         self._unanswered -= 1
         if lacking < self._lacking:
             self._lacking = lacking
         return False
 
     def changed(self) -> None:
-        """The node's own state changed, so that other things are asked from now on."""
+        """Invalidate earlier results: the node's own state changed, and with it the queries."""
         self._version += 1
 
     def watch(self) -> None:
-        """From now until `rest`, everything is asked that a new statement gives reason to."""
+        """Start to observe the queries that a new statement causes, until `rest`."""
         self._watched = self._version
         self._unanswered = 0
         self._lacking = _MANY
 
     def rest(self, group: Group[StatementT, MeaningT]) -> None:
-        """If all answers were no, note until when they stay so for statements of this group.
+        """If all queries were false, note how long they stay false for statements of this group.
 
-        Each message adds one node at most to the senders of anything; taking one away turns no
-        answer to yes.
+        Each message adds at most one node to any set of senders, and removing a node makes no query
+        true.
         """
         if self._version == self._watched and not self._unanswered:
             group.quiet_version = self._version

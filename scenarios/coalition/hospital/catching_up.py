@@ -20,7 +20,7 @@ from tclearn.ledger.format.notice import EvidenceNotice
 from tclearn.ledger.membership import Membership
 from tclearn.ledger.signatures import SignatureCheck
 
-from ...runtime.payload import Answered, Effect, Effects, Passed, Post, Refused, SyncRequest, Wait
+from ...runtime.payload import Effect, Effects, Passed, Post, Refused, Synced, SyncRequest, Wait
 from ..state.incarnation import Incarnation
 from ..wire.handlers import handles
 from ..wire.messages import BLOCKS_MAX, MissedAnswer, StatementMessage
@@ -79,7 +79,7 @@ class CatchUp:
         moved = replica.state.height > before
         if moved:
             self._mine.note("catch-up", height=replica.state.height, by=answer.node)
-        yield Answered(answer.height + 1, moved=moved)
+        yield Synced(answer.height + 1, moved=moved)
         yield from map(Passed, answer.statements)
 
     def _valid_blocks(self, answer: MissedAnswer) -> Iterator[tuple[Block, tuple[bytes, ...]]]:

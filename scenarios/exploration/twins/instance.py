@@ -36,7 +36,7 @@ from ...runtime.payload import (
     Cost,
     Effects,
     Finished,
-    Light,
+    MemoryPayload,
     Message,
     Opening,
     SyncRequest,
@@ -97,7 +97,7 @@ class InstanceSnapshot:
     """Which rule this instance broke, whatever the others did."""
 
 
-class AssignedValues(Light):
+class AssignedValues(MemoryPayload):
     """What an instance agrees about: values that it is told. A `runtime.payload.Payload`."""
 
     def __init__(self, hospital: NodeId, opening: Opening) -> None:
@@ -257,7 +257,7 @@ class Instance:
         payload.signed, payload.accused = list(snapshot.signed), set(snapshot.accused)
         payload.slot, self._kept.sent = snapshot.slot, []
         self._node.restore(snapshot.node)
-        self._host.stand(snapshot.slot, snapshot.timers, decided=snapshot.decided is not None)
+        self._host.restore(snapshot.slot, snapshot.timers, decided=snapshot.decided is not None)
 
     def play(self, now_us: int, parcels: Iterable[Inputs]) -> tuple[str, ...]:
         """Take in what arrives, then let the timers run out that are due; their names."""

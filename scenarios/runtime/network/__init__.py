@@ -45,27 +45,27 @@ class Network(Protocol):
         """Send a message to each receiver in turn; the same tuple each time is faster."""
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
-        """What was sent so far for each (sender, receiver) that sent, in their order."""
+        """The traffic so far, sorted by sender and receiver."""
 
     def worst_loss(self) -> float:
-        """The probability that a message is lost for good, of the pair that loses most."""
+        """The highest probability, over all pairs, that a message is never delivered."""
 
     def total(self) -> Traffic:
-        """What was sent so far by all."""
+        """The traffic so far of all instances."""
 
 
 @dataclass(frozen=True, slots=True)
 class Links:
-    """A network that can be opened: nothing is left to be read."""
+    """A resolved network: opening it reads no file."""
 
     section: NetworkSection
-    """What links do to messages."""
+    """Latency, loss and bandwidth."""
     disturbances: Disturbances
-    """What goes wrong in it."""
+    """Partitions, firewalls and extra delays."""
     graph: "nx.Graph[str] | None"
-    """Who is linked with whom; None where all links are alike and the fast path serves."""
+    """The links; None if all are the same and `UniformNetwork` applies."""
     seed: int
-    """What all chance is derived from."""
+    """The seed of the run."""
 
 
 def links_of(
@@ -78,12 +78,7 @@ def links_of(
 ) -> Links:
     """Resolve the network of a run: its graph, and the faults that the network carries out.
 
-    Args:
-        section: What links do to messages.
-        hospitals: The places.
-        seed: What all chance is derived from.
-        faults: What goes wrong; those count that the network carries out.
-        uniform: Whether the fast path may be taken; the chances that it draws are others.
+    `uniform` allows `UniformNetwork`, which draws other random numbers than the plain network.
 
     Raises:
         ScenarioError: A file that the section names cannot be read.
@@ -104,7 +99,7 @@ def open_network(clock: Clock, links: Links) -> Network:
 
 
 def _graph(section: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.Graph[str]":
-    """The graph; one that does not depend on chance is made once."""
+    """The graph; a graph without randomness is built once."""
     if section.graph == "random-regular":
         return build(section, hospitals, seed)
     return _kept_graph(section, tuple(hospitals))

@@ -7,7 +7,7 @@ from typing import TypeAlias
 from ...scenario.faults import Delay, Fault, Firewall, Partition, hospital_of
 
 Cut: TypeAlias = tuple[int, int | None]
-"""A time in which a pair is separated: from, and until or None for ever, in microseconds."""
+"""The start and end of a separation, in microseconds; None for no end."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,13 +15,12 @@ class Disturbances:
     """The faults of a scenario that the network carries out."""
 
     partitions: tuple[Partition, ...] = ()
-    """Who is separated from whom, and when."""
 
     firewalls: tuple[Firewall, ...] = ()
-    """Whose messages of which rounds are stopped."""
+    """Rules that stop the messages of some rounds."""
 
     delays: tuple[Delay, ...] = ()
-    """Whose messages of which rounds take longer."""
+    """Rules that delay the messages of some rounds."""
 
 
 def disturbances_of(faults: Sequence[Fault]) -> Disturbances:
@@ -35,7 +34,7 @@ def disturbances_of(faults: Sequence[Fault]) -> Disturbances:
 
 @dataclass(frozen=True, slots=True)
 class Rounds:
-    """Some rounds, one after the other."""
+    """A range of rounds."""
 
     first: int
     """The first of them."""
@@ -58,10 +57,9 @@ class RoundFirewall:
     """Rounds whose messages do not get through."""
 
     rounds: Rounds
-    """Which they are."""
 
     drop: bool
-    """Whether they are lost, or held until a later round."""
+    """Whether the messages are dropped, or held until a later round."""
 
 
 def cuts_between(partitions: Sequence[Partition], first: str, second: str) -> tuple[Cut, ...]:
@@ -95,7 +93,7 @@ def _merged(cuts: Iterable[Cut]) -> tuple[Cut, ...]:
 
 
 def release_us(cuts: Sequence[Cut], now_us: int) -> int | None:
-    """Return when a message sent now sets out: now, when its cut heals, or None for never."""
+    """Return when a message sent now leaves: now, when the partition heals, or None for never."""
     for start, heal in cuts:
         if start <= now_us and (heal is None or now_us < heal):
             return heal
@@ -107,7 +105,7 @@ def firewalls_between(
 ) -> tuple[RoundFirewall, ...]:
     """Return the rounds in which an instance cannot send to another."""
     return tuple(
-        # Nothing ends a wall to the end of the run, so that what it holds is lost.
+        # A firewall without an end never releases a message, so it drops them.
         RoundFirewall(
             Rounds(wall.from_round, wall.until_round), wall.drop or wall.until_round is None
         )
@@ -117,7 +115,7 @@ def firewalls_between(
 
 
 def extras_of(delays: Sequence[Delay], sender: str) -> tuple[tuple[Rounds, int], ...]:
-    """Return in which rounds the messages of an instance take longer, and how many microseconds."""
+    """Return the rounds in which an instance's messages are delayed, with the microseconds."""
     return tuple(
         (Rounds(delay.from_round, delay.until_round), delay.extra_us)
         for delay in delays

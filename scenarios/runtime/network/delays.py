@@ -20,7 +20,7 @@ from ...scenario.delay_files import read_delays
 from ...scenario.network import Constant, Empirical, Gamma, Latency, Lognormal, Normal, Uniform
 
 _BLOCK_MIN, _BLOCK_MAX = 16, 1024
-"""Values are drawn this many at a time, first and at most."""
+"""The sizes of the first and the largest block of random values."""
 
 _REDRAWS_MAX: Final = 64
 """Rounds in which negative delays are drawn again; one in 2**64 survives them at worst."""
@@ -28,7 +28,7 @@ _REDRAWS_MAX: Final = 64
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Sample:
-    """Measured delays, read from wherever they were."""
+    """Measured delays."""
 
     delays: npt.NDArray[np.float64]
     """float64[count], microseconds."""
@@ -38,10 +38,10 @@ class Sample:
 
 
 LinkLatency: TypeAlias = Latency | Sample
-"""What an edge of the graph has: a latency, an empirical one as a sample."""
+"""The latency of an edge; an empirical one has been read into a sample."""
 
 MakeGenerator: TypeAlias = Callable[[], np.random.Generator]
-"""Makes the stream of a purpose, if it is needed."""
+"""Makes a random stream on first use."""
 
 
 def sampled(latency: Latency) -> LinkLatency:
@@ -124,12 +124,12 @@ def whole_delays_over(route: Sequence[LinkLatency], make: MakeGenerator) -> Iter
 
 
 def at_least_one(delay_us: float) -> int:
-    """Round a delay to whole microseconds, half to even; nothing takes no time."""
+    """Round a delay to whole microseconds, half to even, and to at least one."""
     return round(delay_us) or 1
 
 
 def chances(make: MakeGenerator) -> Iterator[float]:
-    """Return numbers from 0 to below 1, each equally likely."""
+    """Return uniform random numbers in [0, 1)."""
     return chain.from_iterable(_uniform_blocks(make))
 
 

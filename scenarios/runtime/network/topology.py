@@ -46,7 +46,7 @@ _ATTEMPTS_MAX: Final = 1000
 
 
 def build(network: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.Graph[str]":
-    """Return the graph: nodes in the order of their names, each edge with what it does.
+    """Return the graph, with its nodes sorted by name.
 
     An edge has a ``latency`` (``LinkLatency``), a ``loss_ppm``, and ``bandwidth_bits_per_s`` or
     None. The graph has ``direct``: whether no message takes a detour.
@@ -134,7 +134,7 @@ def _links(network: NetworkSection, hospitals: Sequence[str], seed: int) -> list
 def _random_regular(degree: int, hospitals: Sequence[str], seed: int) -> list[Link]:
     import networkx as nx
 
-    # The drawing gets slow where most links exist; what is left out is as random and drawn fast.
+    # Drawing a dense graph is slow; its complement is as random, and is drawn fast.
     count = len(hospitals)
     dense = 2 * degree >= count
     for attempt in range(_ATTEMPTS_MAX):

@@ -31,11 +31,11 @@ _Cuts = tuple[tuple[Cut, ...], tuple[Cut, ...]]
 """When messages between two instances are held, and when they are dropped."""
 
 _BLOCK = 64
-"""Delays that are drawn at once, at least."""
+"""The least number of delays drawn at once."""
 
 
 def serves(section: NetworkSection, disturbances: Disturbances) -> bool:
-    """Whether a network and what goes wrong in it can be simulated here."""
+    """Whether `UniformNetwork` can simulate a network and its faults."""
     plain = (
         section.graph == "complete"
         and section.regions is None
@@ -51,17 +51,17 @@ def serves(section: NetworkSection, disturbances: Disturbances) -> bool:
 
 
 def lane_stream(seed: int, sender: str) -> np.random.Generator:
-    """The chance of a sender's delays, in the order of what it sends."""
+    """The random stream of a sender's delays, in the order of its messages."""
     return stream(seed, "swift", sender)
 
 
 def block_of(count: int) -> int:
-    """How many delays are drawn at once by a sender that has so many receivers."""
+    """The number of delays that a sender with this many receivers draws at once."""
     return max(count, _BLOCK)
 
 
 def whole_us(drawn: npt.NDArray[np.float64]) -> npt.NDArray[np.int64]:
-    """Delays as they count: whole microseconds, each at least one."""
+    """Round delays to whole microseconds, each at least one."""
     return np.maximum(np.rint(drawn), 1.0).astype(np.int64)
 
 
@@ -125,7 +125,7 @@ class UniformNetwork:
             self._clock.post(sender, message, zip(group.targets, delays, strict=True))
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
-        """Return what was sent so far for each (sender, receiver) that sent, in their order."""
+        """Return the traffic so far, sorted by sender and receiver."""
         return {
             (sender, receiver): traffic
             for sender, lane in sorted(self._lanes.items())
@@ -133,11 +133,11 @@ class UniformNetwork:
         }
 
     def worst_loss(self) -> float:
-        """Return the probability that a message is lost for good: the same for every pair."""
+        """Return the probability that a message is never delivered: the same for every pair."""
         return self._loss
 
     def total(self) -> Traffic:
-        """Return what was sent so far by all."""
+        """Return the traffic so far of all instances."""
         lanes = self._lanes.values()
         groups = [group for lane in lanes for group in lane.groups.values()]
         return Traffic(
@@ -190,7 +190,7 @@ class UniformNetwork:
 
 @dataclass(slots=True, eq=False)
 class _Group:
-    """The receivers of a broadcast, with what was sent to all of them."""
+    """The receivers of a broadcast, with counts of the messages sent to all of them."""
 
     receivers: tuple[str, ...] = ()
     targets: tuple[Target, ...] = ()
@@ -230,7 +230,7 @@ class _Lane:
         self._next = 0
 
     def traffic(self) -> dict[str, Traffic]:
-        """What was sent so far, by receiver."""
+        """The traffic so far, by receiver."""
         found = {
             receiver: Traffic(lost_count=count, held_count=-self.held_and_lost[receiver])
             for receiver, count in self.lost.items()
@@ -253,7 +253,7 @@ class _Lane:
         return self._delays[start:end]
 
     def chances(self, count: int) -> list[float]:
-        """Numbers from 0 to below 1, each equally likely."""
+        """Uniform random numbers in [0, 1)."""
         if self._losses is None:
             seed, sender = self._name
             self._losses = stream(seed, "swift/loss", sender)
@@ -262,7 +262,7 @@ class _Lane:
 
 
 def _wait_us(cuts: _Cuts, now_us: int) -> int | None:
-    """How long a message sent now waits before it leaves; None if it is dropped."""
+    """The wait of a message that is sent now; None if it is dropped."""
     holds, drops = cuts
     release = release_us(holds, now_us)
     if release is None or (drops and release_us(drops, release) != release):
