@@ -3,29 +3,38 @@
 from dataclasses import replace
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ..errors import DataError
 from .cohort import Cohort, Share
+from .dataset import Labels
 
 
-def with_expert_sets(cohort: Cohort, fraction_ppm: int, generator: np.random.Generator) -> Cohort:
-    """Move a fraction of each hospital's training patients, with all their rows, to its experts.
+def expert_rows(
+    patients: Labels, fraction_ppm: int, generator: np.random.Generator
+) -> NDArray[np.bool_]:
+    """Draw a fraction of the patients of some rows, and mark all their rows, bool[n].
 
     Raises:
         DataError: The experts or the training would have no patient.
     """
+    drawn = generator.permutation(np.unique(patients))
+    count = len(drawn) * fraction_ppm // 1_000_000
+    if not 0 < count < len(drawn):
+        raise DataError(
+            f"experts would get {count} of a hospital's {len(drawn)} training patients; "
+            "both they and the training need at least one"
+        )
+    return np.isin(patients, drawn[:count])
+
+
+def with_expert_sets(cohort: Cohort, fraction_ppm: int, generator: np.random.Generator) -> Cohort:
+    """Move a fraction of each hospital's training patients to its experts; see `expert_rows`."""
     shares, expert_sets = [], []
     for share in cohort.shares:
         train = share.train
         whose = np.arange(len(train)) if train.patients is None else train.patients
-        patients = generator.permutation(np.unique(whose))
-        count = len(patients) * fraction_ppm // 1_000_000
-        if not 0 < count < len(patients):
-            raise DataError(
-                f"experts would get {count} of a hospital's {len(patients)} training patients; "
-                "both they and the training need at least one"
-            )
-        chosen = np.isin(whose, patients[:count])
+        chosen = expert_rows(whose, fraction_ppm, generator)
         shares.append(Share(train.take(np.flatnonzero(~chosen)), share.local))
         expert_sets.append(train.take(np.flatnonzero(chosen)))
     return replace(cohort, shares=tuple(shares), expert_sets=tuple(expert_sets))

@@ -17,7 +17,7 @@ from .. import chain
 from ..errors import StoreError, Violation
 from ..format.block import decode_block
 from ..format.candidate import ModelCandidate
-from ..format.data_blocks import salted_root
+from ..format.data_blocks import FirstBlocks, salted_root
 from ..storage.frames import StoredRecord
 from ..storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE, RecordList, read_record_list
 from ..storage.segments import read_records
@@ -29,11 +29,19 @@ NEED_DATA: Final = (
         "ones. Given the data, --level L5 repeats each training."
     ),
     (
-        "Earlier commitments were not opened, because their salts are destroyed. Withdrawals "
-        "are taken from each hospital's own register."
+        "Only the newest commitment of each hospital was opened. Withdrawals are taken from its "
+        "own register."
     ),
 )
-"""What only an auditor with the data can rule out."""
+"""The points that only an auditor with the data can rule out."""
+_SEED_SALTS: Final = (
+    "The salts of the commitments derive from the seed and the data. Anybody with both can compute "
+    "them, and test whether a patient has left. data.random_salts prevents that test."
+)
+_RANDOM_SALTS: Final = (
+    "The genesis declares random salts, of which only the newest are kept. No level can open "
+    "earlier commitments, or check that their salts were random and are destroyed."
+)
 
 
 @dataclass(slots=True)
@@ -80,6 +88,11 @@ def check_consent(run: Path, replica: Path) -> ConsentCheck:
     if opened:
         result.count = ConsentCount(sum(map(_withdrawn_count, opened)), len(opened), len(newest))
     return result
+
+
+def salt_caveat(blocks: FirstBlocks) -> str:
+    """The limit of an audit that follows from a chain's kind of salts."""
+    return _RANDOM_SALTS if blocks.random_salts else _SEED_SALTS
 
 
 def _list_for(commitment: _Commitment, file: Path) -> RecordList:

@@ -40,7 +40,7 @@ class DataBlock:
 
 @dataclass(frozen=True, slots=True)
 class DataStatement:
-    """What a hospital signs about its data with each update."""
+    """The statement on its data that a hospital signs with each update."""
 
     root: Digest
     """The `salted_root` of the records behind the update, with new salts in every round."""
@@ -63,6 +63,8 @@ class FirstBlocks:
     """G."""
     rounds_per_year: Positive | None = None
     """The coalition's calendar, if it has one."""
+    random_salts: bool = False
+    """Whether the hospitals draw their salts at random; otherwise they derive from the seed."""
 
 
 def rounded_count(count: int) -> int:

@@ -9,6 +9,7 @@ __all__ = [
     "opened_sums",
     "own_updates",
     "record_list",
+    "salt_secrets",
     "segments",
     "stores",
 ]

@@ -17,7 +17,7 @@ from tclearn.crypto.digest import DIGEST_SIZE, Digest
 
 from ..errors import StoreError
 from ..format.data_blocks import SALT_SIZE
-from .durability import read_regular
+from .durability import read_regular, replace_file
 
 HOSPITALS_FOLDER: Final = "hospitals"
 """Holds the private folder of each hospital."""
@@ -40,9 +40,12 @@ class RecordList:
     """By patient, the first round without consent."""
 
 
-def write_private(file: Path, content: bytes) -> None:
-    """Replace a file in a folder that only its owner can read. Nothing is synced."""
+def write_private(file: Path, content: bytes, *, durable: bool = False) -> None:
+    """Replace a file in a folder that only its owner can read, and sync it if `durable`."""
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    if durable:
+        replace_file(file, content, mode=0o600)
+        return
     aside = file.with_suffix(".new")
     aside.unlink(missing_ok=True)
     with os.fdopen(os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as stream:

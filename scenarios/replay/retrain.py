@@ -5,6 +5,7 @@ it convicts nobody. It does not tell withdrawn patients from poisoning or from o
 """
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -16,17 +17,19 @@ from tclearn.fl.errors import WeightsError
 from tclearn.fl.update import update_digest
 from tclearn.ledger.audit.reference import reference_of
 from tclearn.ledger.audit.subject import BLOBS_FOLDER, ledger_size
-from tclearn.ledger.errors import BlobError, Violation
+from tclearn.ledger.errors import BlobError, StoreError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.norm import decode_proof_file, params_of
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE, read_record_list
 
 from ..adversaries import expanded
 from ..coalition.founding import batch_training_of, learner_of
 from ..coalition.learning.committed_data import CommittedData
 from ..coalition.learning.norms import proof_randomness
+from ..coalition.learning.salts import Records
 from ..coalition.wire.verifier import Verifier
 from ..runs.inputs import RunInputs
 from ..runs.walk import ChainStep, walk
@@ -56,7 +59,7 @@ def retrain(
     """Check every update of the longest certified replica, if the run keeps its data in blocks."""
     if inputs.coalition.data is None or (replica := reference_of(run).directory) not in replicas:
         return
-    trainer = _Trainer(inputs, inputs.coalition.data, BlobStore(run / BLOBS_FOLDER))
+    trainer = _Trainer(inputs, inputs.coalition.data, run)
     first: dict[tuple[str, NodeId], ChainStep] = {}
     counts: dict[tuple[str, NodeId], int] = {}
     for step, state, entry in _updates(replica, progress):
@@ -106,7 +109,7 @@ def _updates(
 class _Trainer:
     """The hospitals of a run, all honest."""
 
-    def __init__(self, inputs: RunInputs, data: CommittedData, blobs: BlobStore) -> None:
+    def __init__(self, inputs: RunInputs, data: CommittedData, run: Path) -> None:
         scenario, coalition = expanded(inputs.scenario), replace(inputs.coalition, poisonings={})
         batch, honest = (
             batch_training_of(scenario, coalition),
@@ -115,11 +118,19 @@ class _Trainer:
         self._learners = {
             each: learner_of(honest, coalition, each, batch) for each in scenario.instances
         }
-        self._seed, self._data, self._blobs = scenario.seed, data, blobs
+        self._seed, self._data, self._blobs = scenario.seed, data, BlobStore(run / BLOBS_FOLDER)
+        self._opened: dict[tuple[NodeId, int], Records] = {}
+        for node in data.secrets:  # of random salts, only those of the newest root are left
+            with suppress(StoreError):  # level L3 reports it
+                listed = read_record_list(run / HOSPITALS_FOLDER / node / RECORDS_FILE)
+                self._opened[node, listed.round_number] = listed.records
 
     def fault_in(self, entry: UpdateEntry, state: ChainState) -> str | None:
         """The code of what is wrong with an update in the round after a chain, if anything is."""
         if entry.data != self._data.statement(entry.author, state):
+            return "RECORDS_DIFFER"
+        opened = self._opened.get((entry.author, state.round_count + 1))
+        if opened is not None and opened != self._data.records(entry.author, state):
             return "RECORDS_DIFFER"
         instances = (name for name, each in self._learners.items() if each.node == entry.author)
         follows = any(self._follows(each, entry, state) for each in instances)

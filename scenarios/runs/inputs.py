@@ -4,7 +4,7 @@ Versions are compared first. Another version of this program may parse a scenari
 other libraries may give other scores, so a difference is a fault only if the versions are equal.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -13,10 +13,12 @@ from tclearn.crypto.errors import CryptoError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
 from tclearn.ledger import chain
-from tclearn.ledger.errors import Violation
+from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.genesis import Genesis, run_digest
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.versions import CURRENT
+from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
+from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, read_salt_secrets
 
 from ..coalition.founding import Coalition, found
 from ..coalition.learning.judge import Judge
@@ -76,10 +78,20 @@ def rebuild(run: Path, genesis: Genesis, data: Path | None) -> RunInputs | tuple
         raise IncomparableError(f"a file of the scenario cannot be read: {error}") from None
     scenario = _with_files(run, scenario, data)
     try:
-        coalition = found(scenario)
+        coalition = found(scenario, secrets=_salt_secrets(run, scenario))
     except (ScenarioError, FlError, CryptoError) as error:
         raise IncomparableError(f"the genesis cannot be rebuilt: {error}") from None
     return tuple(_differences(coalition, genesis)) or RunInputs(scenario, coalition)
+
+
+def _salt_secrets(run: Path, scenario: Scenario) -> Mapping[NodeId, SaltSecrets] | None:
+    if not scenario.data.random_salts:
+        return None
+    folder = run / HOSPITALS_FOLDER
+    try:
+        return {node: read_salt_secrets(folder / node / SALTS_FILE) for node in scenario.hospitals}
+    except StoreError as error:
+        raise IncomparableError(f"random salts need each hospital's own folder: {error}") from None
 
 
 def _differences(coalition: Coalition, genesis: Genesis) -> Iterator[Violation]:

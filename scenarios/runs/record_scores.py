@@ -93,7 +93,8 @@ def _moment(step: ChainStep) -> _Moment:
 
 
 def _withdrawn_count(timeline: Timeline) -> int:
-    sets = (*timeline.train, *timeline.local, timeline.global_set, timeline.test_set)
+    own = (*timeline.train, *timeline.local, *timeline.experts)
+    sets = (*own, timeline.global_set, timeline.test_set)
     return sum(
         len(np.unique(patients_of(each.samples)[each.withdrawn_from < NEVER])) for each in sets
     )

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Protocol
 from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.providers.choice import choose
 from tclearn.ledger.errors import StoreError
+from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
 
 from ..coalition.costs import load_profile
 from ..runtime.barrier import Barrier
@@ -145,6 +146,8 @@ def run(
         directory.create(text, beginning.as_json(), inputs)
         for hospital, name, content in private_lists(scenario):
             directory.keep_private(hospital, name, content)
+        for hospital, secrets in coalition.data.secrets.items() if coalition.data else ():
+            directory.keep_private(hospital, SALTS_FILE, encode_salt_secrets(secrets), durable=True)
         return _carried_out(directory, scenario, coalition, beginning, progress, stop)
 
 

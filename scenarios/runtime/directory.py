@@ -59,7 +59,9 @@ class RunStore(Protocol):
         """Keep nothing of an instance that the coalition never heard of."""
         ...
 
-    def keep_private(self, instance: str, name: str, content: bytes) -> None:
+    def keep_private(
+        self, instance: str, name: str, content: bytes, *, durable: bool = False
+    ) -> None:
         """Replace a file in an instance's own folder, which may name patients."""
         ...
 
@@ -95,7 +97,9 @@ class MemoryRun:
         """Keep nothing of an instance that the coalition never heard of."""
         self._stores.pop(instance, None)
 
-    def keep_private(self, instance: str, name: str, content: bytes) -> None:
+    def keep_private(
+        self, instance: str, name: str, content: bytes, *, durable: bool = False
+    ) -> None:
         """Keep nothing: only an auditor reads these files."""
 
     def keep_barrier(self, barrier: Barrier) -> None:
@@ -147,10 +151,13 @@ class RunDirectory(ResultDirectory):
         """
         keep_barrier(self.path, self.path / LEDGER_FOLDER, barrier)
 
-    def keep_private(self, instance: str, name: str, content: bytes) -> None:
+    def keep_private(
+        self, instance: str, name: str, content: bytes, *, durable: bool = False
+    ) -> None:
         """Replace a file in an instance's own folder, which may name patients."""
         with self.writing():
-            write_private(self.path / HOSPITALS_FOLDER / replica_name(instance) / name, content)
+            folder = self.path / HOSPITALS_FOLDER / replica_name(instance)
+            write_private(folder / name, content, durable=durable)
 
     def forget_barriers(self) -> None:
         """Keep nothing to go on from: the run has come to its end."""

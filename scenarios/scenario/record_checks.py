@@ -20,6 +20,8 @@ def breaks_in_records(scenario: "Scenario") -> Iterator[Break]:
     if scenario.keeps_blocks:
         for path, reason in _conflicts(scenario):
             yield path, f"cannot be combined with data.arrivals or withdraw: {reason}"
+    elif scenario.data.random_salts:
+        yield ("data", "random_salts"), "requires data.arrivals or withdraw; only they use salts"
 
 
 def _breaks_in_arrivals(scenario: "Scenario") -> Iterator[Break]:
@@ -71,10 +73,6 @@ def _conflicts(scenario: "Scenario") -> Iterator[tuple[Path, str]]:
         yield ("training", "pipeline"), "it trains before the records of the round are known"
     if scenario.data.root_fraction_ppm:
         yield ("data", "root_fraction"), "the root set is not kept in blocks"
-    if scenario.data.expert_fraction_ppm:
-        yield ("data", "expert_fraction"), "the experts' patients are not kept in blocks"
-    if scenario.review is not None:
-        yield ("review",), "a review records an unsalted digest of the training set"
     for key in ("conformal", "length"):
         if getattr(scenario.validation, key) is not None:
             yield ("validation", key), "its history assumes that G and L do not change"

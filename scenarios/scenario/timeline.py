@@ -1,14 +1,18 @@
 """Lays the divided data of a scenario out over its rounds: arrivals, drift and withdrawals."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 import numpy as np
 
 from tclearn.fl.cohort import Dataset, Division, Preparation, Samples, cohort_of, fitted_on
 from tclearn.fl.cohort.arrivals import blocks_by_date, blocks_by_rate, drifted, first_block
 from tclearn.fl.cohort.dataset import Labels, Rows
+from tclearn.fl.cohort.division import HospitalRows
+from tclearn.fl.cohort.expert_sets import expert_rows
 from tclearn.fl.cohort.timeline import NEVER, Calendar, PatientIds, RecordSet, Timeline
 from tclearn.fl.cohort.units import units_of
+from tclearn.fl.errors import DataError
 
 from ..errors import MisfitError
 from .consent import PatientIndex, homes_of, withdrawal_rounds
@@ -57,7 +61,8 @@ def laid_out(
         withdrawal_rounds(scenario, index, calendar, seed),
         first_block(division, blocks),
     )
-    _check_first_block(scenario, first, rounds)
+    division, experts = _experts_apart(scenario, division, patients, seed)
+    _check_first_block(scenario, first_block(division, blocks), rounds)
     ready = fitted_on(dataset, first, preparation)
     drift = 0.0 if section is None else section.drift.scanner / section.blocks_per_year
     direction = stream(seed, "drift").normal(size=(2, len(ready.names)))
@@ -67,12 +72,13 @@ def laid_out(
         if drift:
             features = drifted(features, blocks[rows].astype(np.float64) * drift, direction)
         whose = None if dataset.patients is None else dataset.patients[rows]
+        gaps = np.isnan(dataset.measurements[rows]).mean(axis=1)
         return RecordSet(
-            samples=Samples(features, dataset.labels[rows], whose),
+            samples=Samples(features, dataset.labels[rows], whose, gaps),
             ids=names[rows],
             blocks=blocks[rows],
             withdrawn_from=rounds[rows],
-            filled=1 - np.isnan(dataset.measurements[rows]).mean(axis=1),
+            filled=1 - gaps,
         )
 
     return Timeline(
@@ -82,6 +88,7 @@ def laid_out(
         global_set=records(division.global_rows),
         test_set=records(division.test_rows),
         calendar=calendar,
+        experts=tuple(map(records, experts)),
         used=section is None or section.used,
     )
 
@@ -89,6 +96,24 @@ def laid_out(
 def _calendar(scenario: Scenario) -> Calendar | None:
     section = scenario.data.arrivals
     return None if section is None else Calendar(section.rounds_per_year, section.blocks_per_year)
+
+
+def _experts_apart(
+    scenario: Scenario, division: Division, patients: Labels, seed: int
+) -> tuple[Division, Sequence[Rows]]:
+    """The division without the experts' patients, and the rows of these by hospital."""
+    fraction_ppm, generator = scenario.data.expert_fraction_ppm, stream(seed, "experts")
+    if not fraction_ppm:
+        return division, ()
+    hospitals, experts = [], []
+    for train, local in division.hospitals:
+        try:
+            chosen = expert_rows(patients[train], fraction_ppm, generator)
+        except DataError as error:
+            raise MisfitError(("data", "expert_fraction"), str(error)) from None
+        hospitals.append(HospitalRows(train[np.flatnonzero(~chosen)], local))
+        experts.append(train[np.flatnonzero(chosen)])
+    return replace(division, hospitals=tuple(hospitals)), experts
 
 
 def _check_first_block(scenario: Scenario, first: Division, rounds: Labels) -> None:

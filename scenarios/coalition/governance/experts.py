@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from tclearn.crypto.digest import Digest, sha256
+from tclearn.fl.cohort import Samples
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
 from tclearn.ledger.format.notice import OpinionNotice
@@ -44,10 +45,16 @@ class Experts:
         return (each for each in answers if each not in self._decided)
 
     def _rating(self) -> int:
-        mine, shared, plan = self._mine, self._mine.shared, self._mine.learner.plan
-        expert_sets = shared.coalition.cohort.expert_sets
-        if not expert_sets:
+        """The score on the experts' own patients, or on L while they have none."""
+        mine, plan, cases = self._mine, self._mine.learner.plan, self._own_patients()
+        if cases is None or not len(cases):
             return mine.learner.local_score(mine.replica.model)
-        cases = expert_sets[shared.scenario.hospitals.index(mine.node)]
         weights = from_bytes(plan.model, mine.replica.model)
         return evaluate(plan.model, weights, cases, plan.thresholds.score)
+
+    def _own_patients(self) -> Samples | None:
+        mine, coalition = self._mine, self._mine.shared.coalition
+        if coalition.data is not None:
+            return coalition.data.expert_set(mine.node, mine.replica.state)
+        sets = coalition.cohort.expert_sets
+        return sets[mine.shared.scenario.hospitals.index(mine.node)] if sets else None

@@ -97,6 +97,8 @@ class NoticePool:
         self._opposed = {(each.kind, each.hospital) for each in ordered if node in each.against}
         self._experts = Experts(mine)
         self._asked: dict[int, dict[tuple[NodeId, About], NoticeMessage]] = {}
+        self._review_periods: dict[int, dict[NodeId, int]] = {}
+        """By slot and owner, the period in which the first review arrived."""
         self._decided: dict[About, int] = {}
         section = shared.scenario.recall
         self.recalls = None if section is None else RecallDesk(mine, section)
@@ -178,6 +180,11 @@ class NoticePool:
             return ()
         if self._is_unheard(message.notice):
             return ()
+        if state.reviews is not None and isinstance(message.notice, QualityNotice):
+            periods = self._review_periods
+            self._review_periods = {slot: periods[slot] for slot in periods if slot > state.height}
+            owners = self._review_periods.setdefault(message.turn, {})
+            owners.setdefault(message.notice.owner, state.reviews.period)
         kept = self._asked.setdefault(message.turn, {})
         held = kept.get((author, said))
         if held is None or not self._is_signed(held, state):
@@ -195,7 +202,9 @@ class NoticePool:
         for each in sorted(sound, key=lambda each: not _is_checkable_recall(each.notice)):
             if not isinstance(each.notice, QualityNotice):
                 return each.notice, b"", (each.seal,)
-        return reviewed(sound, state)
+        periods = self._review_periods.get(state.height + 1, {})
+        current = state.reviews and state.reviews.period
+        return reviewed(sound, state, {node for node in periods if periods[node] != current})
 
     def _is_signed(self, message: NoticeMessage, state: ChainState) -> bool:
         """Whether its author signed it with the key that it has in the slot after a chain."""

@@ -1,15 +1,14 @@
 """Peer review of data: an owner shows a block, and the reviewers that are drawn sign a score.
 
 The owner sends sums to all members, or images to its reviewers. The leader of the slot for which
-the scores are signed puts them to the vote as one notice (`notices`). `ledger.reviewing` says who
-reviews, and what follows.
+the scores are signed puts them to the vote as one notice (`notices`). `ledger.reviewing` draws
+the reviewers, and applies the result.
 """
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from dataclasses import asdict, replace
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.cohort import samples_digest
 from tclearn.fl.cohort.review_sums import BlockSums, defects, image_sums, is_well_formed, table_sums
 from tclearn.ledger.format.notice import MILLION, QualityNotice
 from tclearn.ledger.format.seal import NodeSeal
@@ -23,7 +22,7 @@ from ..wire.messages import AHEAD, Motion, NoticeMessage, ReviewRequest, ReviewS
 
 
 class Reviewing:
-    """What one hospital does for the review of data."""
+    """One hospital's part in the review of data."""
 
     def __init__(self, mine: Incarnation, keep: Handler) -> None:
         """Take `keep`, the handler of notices, for this hospital's own reviews."""
@@ -49,8 +48,8 @@ class Reviewing:
         if self._node not in due:
             return ()
         self._turn = state.height + AHEAD + due.index(self._node)  # one block in a slot
-        samples = mine.learner.block(state.height + 1)
-        data, are_images = samples_digest(samples), mine.shared.coalition.cohort.image_shape
+        samples, data = mine.learner.under_review(state.height + 1)
+        are_images = mine.shared.coalition.cohort.image_shape
         if are_images and section.images == "records":
             drawn = mine.config.instances_of(*reviews.reviewers_of(self._node, nodes))
             images = samples.features.astype("<f4").tobytes()
@@ -84,7 +83,7 @@ class Reviewing:
         waiting, self._waiting = self._waiting, {}
         self._awaits_all = self._awaits_all and not waiting
         effects: list[Effect] = []
-        for owner in filter(self._is_drawn, sorted(waiting)):
+        for owner in filter(self._may_be_drawn, sorted(waiting)):
             members = self._mine.replica.state.members.nodes.keys() - {owner}
             others = [sums for node, sums in self._sums.items() if node in members]
             found = defects(waiting[owner].sums, others, self._mine.learner.plan.global_set)
@@ -92,6 +91,13 @@ class Reviewing:
             self._mine.note("review", owner=owner, **parts)
             effects += self._publish(waiting[owner], int(found.score * MILLION))
         return effects
+
+    def _may_be_drawn(self, owner: NodeId) -> bool:
+        """If the next round ends the period, a new draw may apply by the time of the vote."""
+        state = self._mine.replica.state
+        if state.reviews is None or (state.round_count + 1) % state.reviews.rule.every:
+            return self._is_drawn(owner)
+        return state.reviews.rule.may_review(self._node, owner)
 
     def _is_drawn(self, owner: NodeId) -> bool:
         state = self._mine.replica.state
@@ -110,8 +116,14 @@ class Reviewing:
         return (Post(mine.config.peers, review, mine.signing),)
 
 
-def reviewed(said: Sequence[NoticeMessage], state: ChainState) -> Motion | None:
-    """All reviews of one block of data as one notice; None where none is due."""
+def reviewed(
+    said: Sequence[NoticeMessage], state: ChainState, outdated: Set[NodeId]
+) -> Motion | None:
+    """All reviews of one block of data as one notice; None if none is due.
+
+    The owners in `outdated` showed their block before the current draw. If most of their reviewers
+    are missing for that reason, they show it again instead of failing.
+    """
     reviews = state.reviews
     if reviews is None:
         return None
@@ -127,6 +139,9 @@ def reviewed(said: Sequence[NoticeMessage], state: ChainState) -> Motion | None:
         if node in drawn and (notice.owner, notice.data) == (first.owner, first.data):
             scores[node] = score, each.seal
     if first is None or not scores:
+        return None
+    drawn = reviews.reviewers_of(first.owner, state.members.nodes)
+    if first.owner in outdated and len(scores) <= len(drawn) // 2:
         return None
     found = sorted(scores.items())
     said_of_it = tuple((node, score) for node, (score, _) in found)

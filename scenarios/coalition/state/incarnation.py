@@ -22,6 +22,7 @@ from tclearn.ledger.storage.opened_sums import SumState
 from tclearn.ledger.storage.own_updates import OwnUpdates
 from tclearn.ledger.storage.recent_blobs import RecentBlobs
 from tclearn.ledger.storage.record_list import RECORDS_FILE, encode_record_list
+from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
 from tclearn.ledger.storage.segments import (
     BUDGET_FILE,
     EPOCH_KEYS_FILE,
@@ -167,8 +168,10 @@ class Incarnation:
         """Keep what opens this hospital's commitment in a block, in place of the last one."""
         body, data = block.core.body, self.shared.coalition.data
         entries = body.updates if isinstance(body, ModelCandidate) else ()
-        if data is not None and any(each.author == self.node for each in entries):
-            content = encode_record_list(data.record_list(self.node, before))
+        if data is None or all(each.author != self.node for each in entries):
+            return
+        if (listed := data.record_list(self.node, before)) is not None:
+            content = encode_record_list(listed)
             self.shared.directory.keep_private(self.config.instance, RECORDS_FILE, content)
 
     def _follow_epoch(self) -> None:
@@ -182,6 +185,9 @@ class Incarnation:
     def apply_consent(self) -> None:
         """Use only the records that the ledger and the patients allow in the next round."""
         if (data := self.shared.coalition.data) is not None:
+            if (secrets := data.renew_salts(self.node, self.replica.state)) is not None:
+                content = encode_salt_secrets(secrets)
+                self.shared.directory.keep_private(self.node, SALTS_FILE, content, durable=True)
             self.learner.follow_data(data, self.replica.state, self.replica.file_of)
             return
         learner, consented = self.learner, self.replica.state.consented

@@ -1,0 +1,78 @@
+"""The file with the secrets behind a hospital's random salts.
+
+    hospitals/<hospital>/salts.json
+
+Each round replaces the file, and with it the secret of the round before. Source: docs/records.md.
+"""
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from tclearn.crypto.digest import DIGEST_SIZE, Digest
+
+from ..errors import StoreError
+from .durability import read_regular
+
+SALTS_FILE: Final = "salts.json"
+SIZE_MAX: Final = 2**27
+
+_FORMAT: Final = "tclearn/salts/v1"
+
+
+@dataclass(frozen=True, slots=True, repr=False, kw_only=True)
+class SaltSecrets:
+    """The secrets of one hospital in one round."""
+
+    own_blocks: Digest
+    """Salts its blocks as they arrive. Their roots never change, so it is kept."""
+    global_blocks: Digest
+    """Salts the blocks of G. All hospitals have the same, because they vote on equal roots."""
+    current: Digest
+    """Salts the records of the last round in `roots`. Earlier secrets cannot be derived from it."""
+    roots: Mapping[int, Digest]
+    """By round, the root that it has committed to. A replay cannot compute them again."""
+
+
+def encode_salt_secrets(secrets: SaltSecrets) -> bytes:
+    """The content of the file."""
+    said = {
+        "format": _FORMAT,
+        "own_blocks": secrets.own_blocks.hex(),
+        "global_blocks": secrets.global_blocks.hex(),
+        "current": secrets.current.hex(),
+        "roots": {number: root.hex() for number, root in secrets.roots.items()},
+    }
+    return json.dumps(said).encode()
+
+
+def read_salt_secrets(file: Path) -> SaltSecrets:
+    """Read the file.
+
+    Raises:
+        StoreError: It is unreadable or damaged. The message quotes none of it.
+    """
+    try:
+        said = json.loads(read_regular(file, SIZE_MAX))
+        found = SaltSecrets(
+            own_blocks=_digest(said["own_blocks"]),
+            global_blocks=_digest(said["global_blocks"]),
+            current=_digest(said["current"]),
+            roots={int(number): _digest(root) for number, root in said["roots"].items()},
+        )
+        sound = said["format"] == _FORMAT
+    except OSError as error:
+        raise StoreError(f"cannot read {file}: {error.strerror}") from None
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+        sound = False
+    if not sound:
+        raise StoreError(f"{file} is damaged")
+    return found
+
+
+def _digest(text: str) -> Digest:
+    if len(raw := bytes.fromhex(text)) != DIGEST_SIZE:
+        raise ValueError
+    return Digest(raw)
