@@ -4,7 +4,7 @@ from typing import Final
 
 from .format import Format
 
-UNRELEASED: Final[str | None] = "9f1e56b928e72c7a"
+UNRELEASED: Final[str | None] = "a6157697b80ae6f6"
 """Tells the drafts of this format apart: it stands in every genesis, and changes with the bytes of
 `tests/vectors/format.json`, which ``python -m tests.vectors.make`` writes. None in a release."""
 
