@@ -95,6 +95,7 @@ def brute_force(run, steps, world, found, done=0):
         long("pbft", 4, 1, 1),
         long("pbft", 2, 1, 2),
         long("scp", 2, 1, 1),
+        long("scp", 2, 0, 2),
     ],
 )
 def test_symmetry_and_merging_lose_no_outcome(protocol, count, faulty, views):
@@ -120,6 +121,14 @@ def test_the_number_of_cases_is_the_product_of_the_choices():
     first_values, each_hospital = 2**3, 3 * 2 * 2  # no lie, A or B; two senders, heard or not
     assert searched("majority", 4, 1, 3).progress.cases == first_values * each_hospital**9
     assert searched("majority", 3, 1, 1, symmetry=False).progress.cases == 3 * 2**2 * (3 * 2) ** 2
+
+
+def test_the_placements_of_scp_are_merged_after_nomination():
+    search = SystematicSearch(prepare_testbed(system("scp", 3)), 1, 1)
+    honest = defaultdict(set)
+    for done, replicas in search.states():
+        honest[done].add(frozenset(each.hospital for each in replicas))
+    assert (len(honest[1]), len(honest[len(search.steps)])) == (2, 1)
 
 
 @pytest.mark.parametrize("protocol", ["majority", "pbft", "scp"])

@@ -2,13 +2,14 @@
 
 Within a step the hospitals are independent, so each one's outcomes are computed once and then
 combined. Cases that lead to the same summaries and decisions are merged, and the first of
-them is continued on the real nodes: every violation is a real run. Without symmetry, only cases
-with equal snapshots of all nodes are merged. A brute-force twin in the tests checks the reductions.
+them is continued on the real nodes: every violation is a real run. Once no hospital has a role,
+the placements of leader and liars are merged too. Without symmetry, only cases with equal snapshots
+of all nodes are merged. A brute-force twin in the tests checks the reductions.
 """
 
 from collections import Counter
-from collections.abc import Hashable, Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import combinations, product
 from math import prod
@@ -60,6 +61,8 @@ class _Local:
     """The moves that it received in each step."""
 
 
+_Placement = tuple[int, tuple[int, ...]]
+"""The leader and the liars."""
 _Offers = tuple[dict[int, tuple[Move, ...]], ...]
 """The moves that the liars and each honest sender offer, by the number of their inputs."""
 
@@ -77,12 +80,25 @@ class _Outcome(NamedTuple):
 class _State:
     """A state of all honest hospitals."""
 
+    placement: _Placement
     hospitals: tuple[_Local, ...]
     cases: int
 
     @property
     def replicas(self) -> tuple[Replica, ...]:
         return tuple(each.replica for each in self.hospitals)
+
+
+@dataclass(slots=True)
+class _Frontier:
+    """The states after a step, by a key that is equal for the cases that are merged."""
+
+    states: dict[Hashable, _State] = field(default_factory=dict)
+    _numbers: dict[Hashable, int] = field(default_factory=dict)
+
+    def number(self, value: Hashable) -> int:
+        """A number from 1 that stands for a value, and is faster to hash."""
+        return self._numbers.setdefault(value, len(self._numbers) + 1)
 
 
 class SystematicSearch:
@@ -111,34 +127,43 @@ class SystematicSearch:
         self._uniform = symmetry and len(interchangeable(system.hospitals, system.quorum_sets)) == 1
         self.steps = tuple(STEPS[system.protocol](views))
         self.placements = tuple(self._placements(faulty))
-        """The leader and the liars."""
         self.progress = ClassCoverage(views, len(self.steps) * len(self.placements))
         self.found: tuple[Schedule, Violation] | None = None
 
     def states(self) -> Iterator[tuple[int, tuple[Replica, ...]]]:
         """Search, and yield each state with the number of steps behind it. Ends at a violation."""
-        for leader, liars in self.placements:
-            runs = list(self._openings(leader, liars))
-            states = [_State(_locals_of(run), 1) for run in runs]
-            for number, step in enumerate(self.steps):
-                expansion = self._expansion(runs[0], step)
-                for state in states:
-                    yield number, state.replicas
-                    for new in expansion.expand(state):
-                        self._check(new, runs[0].setup)
-                    if self.found is not None or len(expansion.states) > STATES_MAX:
-                        return
-                states = list(expansion.states.values())
-                self.progress.steps_done += 1
-            self.progress.cases += sum(each.cases for each in states)
-            yield from ((len(self.steps), each.replicas) for each in states)
+        together = self._uniform and not self.testbed.system.in_turn
+        for placements in [self.placements] if together else [[e] for e in self.placements]:
+            done = self.progress.steps_done
+            yield from self._states_of(placements)
+            if self.progress.steps_done < done + len(self.steps) * len(placements):
+                return
 
-    def _check(self, state: _State, placement: Setup) -> None:
+    def _states_of(
+        self, placements: Sequence[_Placement]
+    ) -> Iterator[tuple[int, tuple[Replica, ...]]]:
+        runs = {each: list(self._openings(*each)) for each in placements}
+        states = [_State(each, _locals_of(run), 1) for each in runs for run in runs[each]]
+        for number, step in enumerate(self.steps):
+            frontier = _Frontier()
+            expansions = {each: self._expansion(runs[each][0], step, frontier) for each in runs}
+            for state in states:
+                yield number, state.replicas
+                for new in expansions[state.placement].expand(state):
+                    self._check(new)
+                if self.found is not None or len(frontier.states) > STATES_MAX:
+                    return
+            states = list(frontier.states.values())
+            self.progress.steps_done += len(placements)
+        self.progress.cases += sum(each.cases for each in states)
+        yield from ((len(self.steps), each.replicas) for each in states)
+
+    def _check(self, state: _State) -> None:
         self.progress.states += 1
         if self.found is None and (violation := violation_of(state.replicas)):
-            self.found = _schedule_of(state, placement), violation
+            self.found = _schedule_of(state), violation
 
-    def _placements(self, faulty: int) -> Iterator[tuple[int, tuple[int, ...]]]:
+    def _placements(self, faulty: int) -> Iterator[_Placement]:
         system, count = self.testbed.system, len(self.testbed.hospitals)
         liars = list(combinations(range(count), faulty))
         if self._uniform and not system.in_turn:  # all that matters is whether the leader lies
@@ -156,14 +181,16 @@ class SystematicSearch:
             )
             yield execute(self.testbed, Schedule(Setup(leader, "".join(roles)), moves))
 
-    def _expansion(self, run: Execution, step: ProtocolStep) -> "_Expansion":
+    def _expansion(self, run: Execution, step: ProtocolStep, frontier: _Frontier) -> "_Expansion":
         system, count = self.testbed.system, len(self.testbed.hospitals)
         later = () if step.chooses is None else range(step.chooses, self._views)
         proposers = {(run.setup.leader + view) % count for view in later}
         # Only PBFT's primaries and the leaders of SCP's nomination have roles.
         nominates = system.led and step.round == 0 and run.setup.leader in run.replicas
         anonymous = self._uniform and not system.in_turn and not nominates
-        return _Expansion(run, step, proposers, merges=self._symmetry, anonymous=anonymous)
+        return _Expansion(
+            run, step, frontier, proposers, merges=self._symmetry, anonymous=anonymous
+        )
 
 
 class _Expansion:
@@ -173,6 +200,7 @@ class _Expansion:
         self,
         run: Execution,
         step: ProtocolStep,
+        frontier: _Frontier,
         proposers: set[int],
         *,
         merges: bool,
@@ -184,8 +212,8 @@ class _Expansion:
         self._proposers = proposers
         self._merges = merges
         self._anonymous = anonymous
-        self.states: dict[Hashable, _State] = {}
-        """The states after the step."""
+        self._states = frontier.states
+        self._number = frontier.number
         primary = (run.setup.leader + step.round) % len(run.setup.roles)
         self._lies = {
             number: lie
@@ -194,7 +222,6 @@ class _Expansion:
             if values_of(lie.statement) <= set(value_digests()[:2])
             if lie.change is None or primary not in run.replicas
         }
-        self._numbers: dict[Hashable, int] = {}
         self._inputs: dict[int, tuple[Input, ...]] = {}
         self._kinds: dict[_Local, int] = {}
         self._results: dict[Hashable, tuple[int, int]] = {}
@@ -202,17 +229,17 @@ class _Expansion:
         self._successors: dict[Hashable, _Local] = {}
 
     def expand(self, state: _State) -> Iterator[_State]:
-        """Add the successors of a state to `states`, and yield those that are new."""
+        """Add the successors of a state to the frontier, and yield those that are new."""
         offers = [self._offers(each, state) for each in state.hospitals]
         for outcomes in product(*map(self._outcomes_of, state.hospitals, offers)):
             keys, choices, sizes = zip(*outcomes, strict=True)
-            key = tuple(sorted(keys)) if self._anonymous else keys
-            if key in self.states:
-                self.states[key].cases += state.cases * prod(sizes)
+            key = tuple(sorted(keys)) if self._anonymous else (state.placement, keys)
+            if key in self._states:
+                self._states[key].cases += state.cases * prod(sizes)
             else:
                 hospitals = tuple(map(self._successor, state.hospitals, offers, choices))
-                self.states[key] = _State(hospitals, state.cases * prod(sizes))
-                yield self.states[key]
+                self._states[key] = _State(state.placement, hospitals, state.cases * prod(sizes))
+                yield self._states[key]
 
     def _offers(self, local: _Local, state: _State) -> _Offers:
         step, receiver = self._step, local.index
@@ -293,10 +320,6 @@ class _Expansion:
         first_value = local.first_value if local.index in self._proposers else None
         return checked, self._step.summary(replica), first_value
 
-    def _number(self, value: Hashable) -> int:
-        """A number from 1 that stands for a value, and is faster to hash."""
-        return self._numbers.setdefault(value, len(self._numbers) + 1)
-
     def _register(self, inputs: tuple[Input, ...]) -> int:
         number = self._number(inputs)
         self._inputs.setdefault(number, inputs)
@@ -320,9 +343,10 @@ def _locals_of(run: Execution) -> tuple[_Local, ...]:
     )
 
 
-def _schedule_of(state: _State, placement: Setup) -> Schedule:
-    values = (each.first_value for each in state.hospitals)
-    roles = "".join(LIAR if role == LIAR else next(values) for role in placement.roles)
+def _schedule_of(state: _State) -> Schedule:
+    leader, liars = state.placement
+    values = {each.index: each.first_value for each in state.hospitals}
+    roles = "".join(values.get(index, LIAR) for index in range(len(values) + len(liars)))
     steps = zip(*(each.moves for each in state.hospitals), strict=True)
     moves = tuple(move for step in steps for received in step for move in received)
-    return Schedule(Setup(placement.leader, roles), moves)
+    return Schedule(Setup(leader, roles), moves)
