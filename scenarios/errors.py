@@ -8,11 +8,11 @@ from typing import Final
 from tclearn.errors import Error
 
 SHOWN_MAX: Final = 80
-"""The most characters of what was found that a message shows."""
+"""The most characters of user input that a message quotes."""
 
 
 def shown(text: str) -> str:
-    """Return what was found as a message shows it: on one line, printable, cut to a length."""
+    """Prepare user input for a message: one line, printable, of limited length."""
     escaped = text if text.isprintable() else repr(text)[1:-1]
     return escaped if len(escaped) <= SHOWN_MAX else escaped[: SHOWN_MAX - 1] + "…"
 
@@ -20,15 +20,15 @@ def shown(text: str) -> str:
 class ScenarioError(Error):
     """A scenario cannot be used.
 
-    One sentence for each fault: the file and line, the YAML path, what was expected and what was
-    found, what to do. More than one fault of a file stand on a line each.
+    Each error is one sentence on its own line: the file and line, the YAML path, the expected and
+    the found value, and a remedy.
     """
 
 
 class MisfitError(ScenarioError):
     """A value of a scenario does not fit its data: the YAML path, and a sentence.
 
-    Whoever has the file says where the value stands: `source.placed`.
+    The caller that has the file adds the location with `Document.locating`.
     """
 
     def __str__(self) -> str:
@@ -37,7 +37,7 @@ class MisfitError(ScenarioError):
 
 
 class LeftOutWarning(UserWarning):
-    """Something of a scenario is not in a run that its user has made shorter or smaller."""
+    """An override has dropped a part of the scenario."""
 
 
 class SimulationError(Error):

@@ -2,4 +2,4 @@
 
 
 class Error(Exception):
-    """Something that whoever calls can mend; the message says what, where, and what to do."""
+    """An error that the caller can fix; the message gives the cause, the place and a remedy."""

@@ -3,9 +3,9 @@
 A user's folder of the same name, with or without an `__init__.py`, and other installed packages
 take precedence. An old name resolves to tclearn only if nothing else provides it.
 
-Three ways lead here. The line of `install/old_names.pth` loads this module when such a name is
-asked for, `import tclearn` loads it for installations without that line, and in a checkout on the
-path, where Python finds the packages by their old names, their `__init__` calls `find_again`.
+This module is loaded in three ways. `install/old_names.pth` loads it when an old name is imported.
+`import tclearn` loads it in installations without that file. In a checkout on the path, Python
+finds the packages by their old names, and their `__init__` calls `find_again`.
 """
 
 import sys
@@ -18,13 +18,14 @@ from typing import Final
 from warnings import warn_explicit
 
 PACKAGES: Final = ("consensus", "crypto", "fl", "ledger", "scenarios")
-"""What tclearn consists of, by the names of the folders at the root of the repository."""
+"""The packages of tclearn, named as the folders at the root of the repository."""
 
 MOVED: Final = MappingProxyType({"scenarios.results": "tclearn"})
-"""Modules that have another new name than the old one after `tclearn.`."""
+"""Modules whose new name is not the old one prefixed with `tclearn.`."""
 
 _HOME: Final = Path(__file__).with_name("ledger").resolve().parent
-"""The folder that holds the packages: the root of a checkout, or `tclearn` if it is installed."""
+"""The folder that contains the packages: the root of a checkout, or `tclearn` if it is installed.
+"""
 
 
 class Finder:
@@ -34,7 +35,7 @@ class Finder:
     def find_spec(
         cls, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Find the module that somebody else has by this name, or else ours."""
+        """Find another package's module of this name, or else ours."""
         if name.partition(".")[0] not in PACKAGES:
             return None
         parent = sys.modules.get(name.rpartition(".")[0])
@@ -51,7 +52,7 @@ class Finder:
 
 
 class _Loader:
-    """Gives the module that goes by its new name, and leaves it as it is."""
+    """Returns the module that was imported under its new name, unchanged."""
 
     def __init__(self, new: str) -> None:
         self._module = import_module(new)
@@ -71,13 +72,13 @@ class _Loader:
 
 
 def install() -> None:
-    """Put the finder before all others, and take away the line that stood for it."""
+    """Put the finder before all others, and remove the placeholder of the `.pth` file."""
     others = [each for each in sys.meta_path if getattr(each, "__name__", "") != __name__]
     sys.meta_path[:] = [Finder, *(each for each in others if each is not Finder)]
 
 
 def find_again(package: str) -> None:
-    """Import a package by the finder that Python has found in a checkout."""
+    """Import a package again through the finder, after Python has found it in a checkout."""
     install()
     del sys.modules[package]
     import_module(package)
@@ -98,12 +99,12 @@ def _of_others(
 def _exists(module: str) -> bool:
     try:
         return util.find_spec(module) is not None
-    except ModuleNotFoundError:  # of the package that it would be in
+    except ModuleNotFoundError:  # its parent package is missing
         return False
 
 
 def _warn(name: str, new: str) -> None:
-    """Warn where an import is written, and once for it, though its packages are imported first."""
+    """Warn once at the import statement, although parent packages are imported first."""
     # Frames of the `.pth` line, of this module and of a checkout's package are not the importer.
     between = ("site", __name__, name.partition(".")[0])
     frame, asked = sys._getframe(2), name

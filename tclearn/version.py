@@ -1,3 +1,3 @@
-"""The version of tclearn: every run and every study says which one wrote it."""
+"""The version of tclearn: every run and study records it."""
 
 __version__ = "0.2.0"

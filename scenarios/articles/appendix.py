@@ -27,7 +27,7 @@ class Measurements:
         self._folder, self._progress = study / APPENDIX_FOLDER, progress
         self._asked_count = 0
         self.total = 0
-        """How many measurements will be asked for; it is shown as progress."""
+        """The expected number of measurements, for the progress bar."""
 
     def get(self, name: str, kind: type[_Result], measure: Callable[[], _Result]) -> _Result:
         """Return a measurement; make and save it if it is missing or damaged.

@@ -1,4 +1,4 @@
-"""The classical architecture: sources send their records to one learner, who trains on them all."""
+"""The classical architecture: sources send their records to one learner, which trains on all."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -19,7 +19,7 @@ from ..screening.years import TRAINING
 from .six_steps import ClassicalStep, Parties
 
 SOURCES: Final = tuple(f"source-{number}" for number in range(1, 6))
-"""The data sources; tampering hits the last one."""
+"""The data sources; tampering affects the last one."""
 
 _BATCH_ROWS: Final = 32
 
@@ -29,21 +29,21 @@ class StepResult:
     """One of the six steps."""
 
     step: ClassicalStep
-    """Which one."""
+    """The step."""
     size_bytes: int
-    """What it sent, over all sources."""
+    """The bytes that it sent, summed over all sources."""
     refusal: str | None
-    """Why a trial of tampering with this step was refused; None if it went unnoticed."""
+    """The reason for rejecting a trial of tampering with this step; None if it went unnoticed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClassicalRun:
-    """What came of the six steps."""
+    """The result of the six steps."""
 
     steps: tuple[StepResult, ...]
-    """In order."""
+    """The result of each step, in order."""
     refused: str | None
-    """What was refused in the run itself, if it was tampered with."""
+    """The rejections in the main run, if it was tampered with."""
     test_score: int
     """Accuracy of the learner's model on held-out records, in millionths."""
     records: int
@@ -51,7 +51,7 @@ class ClassicalRun:
     learner_reads: int
     """Records that the learner decrypted."""
     recorder_reads: int
-    """Records that a recorder of the traffic decrypts today."""
+    """Records that an eavesdropper can decrypt today."""
     recorder_reads_later: int
     """The same once X25519 is broken."""
 
@@ -94,7 +94,7 @@ def run_classical(
 def _transfer(
     parties: Parties, batches: Mapping[str, Sequence[bytes]], tampered: ClassicalStep | None
 ) -> tuple[list[Delivery], list[bytes], str | None]:
-    """Steps I to V: what the sources sent, what the learner accepted, and why not all of it."""
+    """Run steps I to V; return the deliveries, the accepted data, and the rejections."""
     wire, received, refused = list[Delivery](), list[bytes](), None
     for source, own in batches.items():
         step = tampered if source == SOURCES[-1] else None
@@ -109,7 +109,7 @@ def _transfer(
 def _trial(
     parties: Parties, batches: Mapping[str, Sequence[bytes]], model: bytes, step: ClassicalStep
 ) -> str | None:
-    """Take all steps for one source while one of them is tampered with; the refusal, if any."""
+    """Run all steps for one source with one step tampered with; return the rejection, if any."""
     try:
         parties.receive(parties.send(SOURCES[-1], batches[SOURCES[-1]], step), step)
         parties.publish(model, step)

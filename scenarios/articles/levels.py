@@ -1,4 +1,4 @@
-"""The appendix `observers`: who reads what in each cell of a study, and at what cost."""
+"""The appendix `observers`: the data that each party can read in each cell, and the cost."""
 
 from dataclasses import dataclass
 from functools import partial
@@ -22,13 +22,13 @@ class ObservedCell:
     label: str
     """The values of its axes."""
     listener: ObserverRow
-    """What an outsider on the network reads."""
+    """The data that an eavesdropper on the network can read."""
     member_updates: int
     """The most updates of other hospitals that one member reads."""
     auditor: ObserverRow
-    """What the files show without a key."""
+    """The data that the files reveal without a key."""
     test_score: int | None
-    """On T, in millionths."""
+    """The score on T, in millionths."""
     round_us: int
     """Simulated time per round."""
     round_bytes: int

@@ -90,7 +90,7 @@ class NormProof:
 
 
 def plaintext(update: Floats) -> Ints:
-    """What is encrypted of an update: `ENCRYPTED` parameters in steps of 0.01."""
+    """The encrypted part of an update: `ENCRYPTED` parameters in steps of 0.01."""
     return _rounded(_PLAIN_SCALE * update[:ENCRYPTED]) % _PLAIN_MODULUS
 
 
@@ -131,5 +131,5 @@ def _centred(values: Ints) -> Ints:
 
 
 def _rounded(values: Floats) -> Ints:
-    """Nearest integers; a diverged training yields values that no integer holds."""
+    """Round to integers; diverged training yields values outside the integer range."""
     return np.asarray(np.rint(np.clip(np.nan_to_num(values), -(2**40), 2**40)), np.int64)

@@ -28,7 +28,7 @@ SIGMA: Final = 50
 
 
 class Cheat(StrEnum):
-    """How an attacker tries to get its noise past the proof."""
+    """An attacker's way to get its noise past the proof."""
 
     NONE = "proves its noise honestly (the paper's attacker)"
     UNCOVERED = f"spares the {PROVEN} proven parameters"
@@ -45,18 +45,18 @@ class Experiment:
     from_round: int
     """The first round of the attack."""
     attackers: int = 1
-    """How many hospitals attack."""
+    """The number of attackers."""
     norm_bound: float = 5.0
     """The paper's threshold tau."""
 
     def attacking(self, hospital_count: int) -> range:
-        """The indices of the attackers: the last hospital but one, as in the paper, and before."""
+        """The attackers: the second-last hospital, as in the paper, and those before it."""
         return range(hospital_count - 1 - self.attackers, hospital_count - 1)
 
 
 @dataclass(slots=True)
 class ServerRun:
-    """What the published protocol did."""
+    """The result of the published protocol."""
 
     test_score: int = 0
     """Accuracy on T, in millionths."""

@@ -11,7 +11,7 @@ from typing import Final
 
 @dataclass(frozen=True, slots=True)
 class Quoted:
-    """What the paper reports of one protocol after ten rounds."""
+    """The paper's results for one protocol after ten rounds."""
 
     results: tuple[str, str, str, str, str]
     """Accuracy, loss, poisoned updates detected, and time and traffic per round."""

@@ -21,7 +21,7 @@ LEARNER: Final = "learner"
 
 
 class ClassicalStep(StrEnum):
-    """The six steps in the article's order, by what each of them sends."""
+    """The six steps in the article's order, named after the data that each one sends."""
 
     CERTIFICATE = "certificate"
     SESSION_KEY = "session-key"
@@ -57,7 +57,7 @@ class Parties:
     def send(
         self, source: str, batches: Sequence[bytes], tampered: ClassicalStep | None
     ) -> Delivery:
-        """Steps I to V at a source: what it sends.
+        """Run steps I to V at a source; return its delivery.
 
         Raises:
             StepError: The source refuses the learner's certificate.
@@ -82,7 +82,7 @@ class Parties:
         """
         learner = self._signers[LEARNER]
         signed = classical.sign_model(self._suite, self._run, learner, model)
-        if tampered is ClassicalStep.MODEL:  # another model, with a hash that fits it
+        if tampered is ClassicalStep.MODEL:  # another model, with a matching hash
             attacker = replace(learner, key=self._suite.signing_key(self._secret()))
             signed = classical.sign_model(self._suite, self._run, attacker, _flipped(model))
         key = self._certified(LEARNER, learner.certificate)
@@ -90,7 +90,7 @@ class Parties:
         return signed
 
     def eavesdrop(self, delivery: Delivery, *, breaks_x25519: bool) -> tuple[bytes, ...]:
-        """The batches that a recorder of the traffic decrypts.
+        """The batches that an eavesdropper can decrypt.
 
         Breaking X25519 yields the private key of an X25519 public key. Any other key is a guess.
         """
@@ -126,7 +126,7 @@ class Parties:
 
 
 def _altered(delivery: Delivery, step: ClassicalStep | None) -> Delivery:
-    """A delivery with one bit flipped in what a step has sent."""
+    """A delivery with one bit flipped in the data of one step."""
     first, *rest = delivery.batches
     match step:
         case ClassicalStep.SESSION_KEY:

@@ -39,11 +39,11 @@ class OurRun:
     accepted: int
     """Rounds that ended with a new model."""
     poisoned: int
-    """Poisoned updates submitted; a convicted attacker submits no more."""
+    """Poisoned updates submitted; an attacker stops once it is proven faulty."""
     detected: int
     """Those in no accepted model."""
     convicted: int
-    """Hospitals that their own signatures convict."""
+    """Hospitals proven faulty by their own signatures."""
     honest: int
     """Honest updates submitted."""
     false_alarms: int
@@ -57,7 +57,7 @@ class OurRun:
     security: Mapping[str, int | None]
     """The six measures, in millionths; empty in the ablation."""
     cheats: Cheats | None
-    """What a malicious member achieves against a joint key."""
+    """The results of a malicious member's attacks on a threshold key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,16 +65,16 @@ class AblationRow:
     """One threshold and number of attackers."""
 
     experiment: Experiment
-    """Which."""
+    """The parameters."""
     published: ServerRun
-    """With the paper's protocol."""
+    """The result of the paper's protocol."""
     ours: OurRun
-    """With the scenario `zkfl-pq`."""
+    """The result of the scenario `zkfl-pq`."""
 
 
 @dataclass(frozen=True, slots=True)
 class PaperComparison:
-    """Everything that is measured for the comparison with the paper."""
+    """All measurements of the comparison with the paper."""
 
     protocols: Mapping[str, OurRun]
     """The main experiment with our protocols."""

@@ -52,7 +52,7 @@ class Bar(Progress):
         self._speak(task_id)
 
     def advance(self, task_id: TaskID, advance: float = 1) -> None:
-        """Go on with a task as `rich.progress.Progress` does."""
+        """Advance a task as `rich.progress.Progress` does."""
         super().advance(task_id, advance)
         self._speak(task_id)
 

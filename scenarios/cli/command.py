@@ -16,7 +16,7 @@ from .output import show, stdout_reserved
 _Function = TypeVar("_Function", bound=Callable[..., Output])
 
 SENTENCE_MAX: Final = 200
-"""Characters of a command's sentence in the list; long ones take several lines."""
+"""The most characters of a command's summary in the list; long ones take several lines."""
 
 
 class Commands(TyperGroup):

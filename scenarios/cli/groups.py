@@ -69,7 +69,7 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
     "Records and consent": ("arrivals", "patients-withdraw", "consent-ignored", "ten-years"),
     "Screening and planning": ("screening", "dose-planning"),
 }
-"""Scenarios by what they are about."""
+"""Scenarios by topic."""
 
 STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
     "Fault thresholds": (
@@ -116,4 +116,4 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "dose-planning",
     ),
 }
-"""Studies by what they measure."""
+"""Studies by topic."""

@@ -28,7 +28,7 @@ def newest_runs(count: int, beside: Sequence[Path] = ()) -> Sequence[Path]:
     """Return and announce the newest runs in `./runs` other than `beside`, oldest first.
 
     Raises:
-        ScenarioError: There are not so many.
+        ScenarioError: There are too few.
     """
     known = {path.resolve() for path in beside}
     found = [path for path in _by_age(RUNS_FOLDER) if path.resolve() not in known][-count:]
@@ -64,7 +64,7 @@ def numbered_run_note(run: Path, scenario: str) -> list[str]:
 
 
 def _by_age(folder: Path) -> Sequence[Path]:
-    """The runs in a folder, the newest last: by when their summaries were written."""
+    """The runs in a folder, oldest first, by the time of their summaries."""
 
     def ages() -> Iterator[tuple[int, Path]]:
         for path in folder.glob(f"*/{_SUMMARY_FILE}"):

@@ -1,4 +1,4 @@
-"""``tclearn proof demo``: an update is proven to be small, and five cheats are refused."""
+"""``tclearn proof demo``: proves the norm of an update, and rejects five forgeries."""
 
 import secrets
 import time
@@ -31,7 +31,7 @@ from ..text.parts import Facts, Output, Table, Text, bad, good
 Result = TypeVar("Result")
 
 LENGTH_MIN = 2
-"""Values that the cheat with too long an update needs."""
+"""The fewest values with which the forgery of an overlong update works."""
 
 REASON_CHARACTERS = 60
 """Characters of a reason that the table shows; ``--json`` has all."""
@@ -49,30 +49,30 @@ _CONTEXT = Context(
 
 @dataclass(frozen=True, slots=True)
 class Submission:
-    """What a hospital sends, and what it says that it is."""
+    """A hospital's commitment and proof, with the context that it claims."""
 
     commitment: bytes
-    """Of the update."""
+    """The commitment to the update."""
     proof: bytes
-    """That it is small."""
+    """The norm proof."""
     context: Context
-    """As a verifier knows it."""
+    """The context as the verifier knows it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """What became of a submission."""
+    """The result of verifying a submission."""
 
     name: str
-    """What was tried."""
+    """The name of the attempt."""
     reason: str | None
-    """Why it was refused; None where it was accepted."""
+    """The reason for rejecting it; None if it was accepted."""
     time_us: int
-    """What the verdict took."""
+    """The time of verification."""
 
 
 def demo(length: int, bound: int) -> Output:
-    """Prove and verify once, then cheat five times; status 0 if the verdicts are right."""
+    """Prove and verify once, then try five forgeries; status 0 if all verdicts are right."""
     params = parameters(max(length, LENGTH_MIN), bound)
     setup_us = _timed(lambda: public_matrices(params))[1]
     values = _values(params)
@@ -132,7 +132,7 @@ def demo(length: int, bound: int) -> Output:
 
 
 def _cheats(params: Params, honest: Submission) -> dict[str, Submission]:
-    """What is to be refused, by what it tries."""
+    """The forged submissions, by name."""
     other = commit(params, _values(params), secrets.token_bytes(32))
     later = replace(_CONTEXT, round=_CONTEXT.round + 1, parent=b"\4" * 32)
     return {

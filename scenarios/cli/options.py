@@ -16,7 +16,7 @@ def complete_scenarios(incomplete: str) -> list[str]:
 
 
 def complete_studies(incomplete: str) -> list[str]:
-    """The same for a study."""
+    """Complete a study argument with library names and files."""
     return [*_names(STUDIES, incomplete), *_files(incomplete)]
 
 
@@ -25,7 +25,7 @@ def _names(library: Path, incomplete: str) -> list[str]:
 
 
 def _files(incomplete: str) -> list[str]:
-    """YAML files and folders that begin so."""
+    """YAML files and folders with this prefix."""
     folder, _, start = incomplete.rpartition("/")
     place = Path(folder or ("/" if incomplete.startswith("/") else "."))
     with suppress(OSError):

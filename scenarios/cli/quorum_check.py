@@ -11,14 +11,14 @@ from ..system.signals import say
 from ..text.words import first_of
 
 PATIENCE_S = 2.0
-"""How long a run waits for the answer; without one it begins."""
+"""The longest wait for the answer; after it, the run starts without one."""
 _NAMES_MAX = 6
 
 
 def warn_of_disjoint_quorums(scenario: Scenario) -> None:
     """Warn, with an example, if two quorums are disjoint.
 
-    Not where the scenario's author expects it.
+    There is no warning if the scenario expects agreement to be violated.
     """
     if scenario.expect.agreement in ("violated", "any"):
         return

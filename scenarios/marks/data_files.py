@@ -32,12 +32,12 @@ from tclearn.fl.text import formed, spreadsheet_cell
 from .errors import MarkError
 
 DIGITS_MAX = 12
-"""Decimals of a cell; a float has no more that mean anything."""
+"""The most decimals of a cell; further digits of a float are noise."""
 
 Arrays = dict[str, NDArray[Any]]
 
 _DECIMALS: Final = re.compile(r"([.,])(\d*)$", re.ASCII)
-"""The last sign of a number, and what follows it."""
+"""The last separator of a number, and the digits after it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,31 +45,31 @@ class NumericTable:
     """The numbers of a table."""
 
     table: Table
-    """Where they come from."""
+    """The source table."""
     values: NDArray[np.float64]
     """float64[n, d]; NaN where a cell holds no number."""
     digits: NDArray[np.int64]
     """The most decimals in each column, int64[d]."""
     signs: tuple[Sign, ...]
-    """What stands before the decimals of each column."""
+    """The decimal separator of each column."""
 
 
 @dataclass(frozen=True, slots=True)
 class Marked:
-    """A file with the marks of its destination."""
+    """A file with the watermark of its recipient."""
 
     content: bytes
     changed: Mapping[str, int]
-    """How many cells of each column were changed, or how many images of each array."""
+    """The number of changed cells in each column, or of changed images in each array."""
 
 
 def is_arrays(path: Path) -> bool:
-    """Whether a file holds arrays by its name; else it is a table."""
+    """Whether the file's suffix says that it contains arrays rather than a table."""
     return suffix_of(path) == ARRAYS_SUFFIX
 
 
 def images_in(path: Path, arrays: Arrays) -> dict[str, Images]:
-    """Return the arrays of an `.npz` file that are grey images.
+    """Return the greyscale image arrays of an `.npz` file.
 
     Raises:
         MarkError: There are none.
@@ -97,12 +97,11 @@ def read_cells(
     """Read the numbers of a table with a header.
 
     Args:
-        path: The file.
-        decimal: What stands before decimals, where the table does not show it.
-        like: A table of the same measurements, which shows it as well.
+        decimal: The decimal separator, if the table is ambiguous.
+        like: A table of the same measurements, used to resolve an ambiguous separator.
 
     Raises:
-        DataError: It is no table, or a number in it may mean two.
+        DataError: The file is not a table, or a number is ambiguous.
         MarkError: It has no rows.
     """
     table = read_table(path, TableSpec("", decimal=decimal))
@@ -125,7 +124,7 @@ def _column(
     shown: Callable[[], Sign | None],
     like: NDArray[np.float64] | None,
 ) -> tuple[NDArray[np.float64], int, Sign]:
-    """Return the numbers of a column, their decimals, and what stands before these."""
+    """Return the numbers of a column, their number of decimals, and the decimal separator."""
     column = table.cells(name)
     if not is_text(column):
         return typed_numbers(column), DIGITS_MAX, "."
@@ -141,14 +140,14 @@ def _column(
     digits, signs = 0, set[str]()
     for text, value in zip(column.to_pylist(), found.values.tolist(), strict=True):
         decimals = _DECIMALS.search(text)
-        # Where the sign stands between thousands, the value is that of all digits.
+        # If the separator groups thousands, the value equals that of all digits.
         if decimals and math.isfinite(value) and abs(value) != int(re.sub(r"\D", "", text)):
             digits, signs = max(digits, len(decimals[2])), signs | {decimals[1]}
     return found.values, min(digits, DIGITS_MAX), "," if signs == {","} else "."
 
 
 def _apart(like: NDArray[np.float64], found: Numbers) -> float:
-    """How far the middle of some numbers is from that of others."""
+    """The distance between the medians of two columns."""
     return abs(float(np.nanmedian(found.values)) - float(np.nanmedian(like)))
 
 
@@ -159,18 +158,16 @@ def marked_file(
     kept: Collection[str] = (),
     decimal: Sign | None = None,
 ) -> Marked:
-    """Return a file of data with the marks of its destination.
+    """Return a data file watermarked for the recipient `destination`.
 
     Args:
-        path: The file.
-        key: The secret of whoever hands it out.
-        destination: Who gets it.
-        kept: Columns of a table that stay as they are: numbers of patients, for example.
-        decimal: What stands before decimals, where a table does not show it.
+        key: The distributor's secret key.
+        kept: Columns of a table to leave unchanged, such as patient ids.
+        decimal: The decimal separator, if the table is ambiguous.
 
     Raises:
         DataError: It cannot be read.
-        MarkError: It holds no images, or nothing in it was changed.
+        MarkError: It contains no images, or no cell was changed.
     """
     if is_arrays(path):
         arrays = read_arrays(path)
@@ -191,11 +188,11 @@ def marked_file(
 
 
 def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
-    """Return an `.npz` file whose images show in the models that learn them.
+    """Return an `.npz` file whose watermark is detectable in models trained on it.
 
     Raises:
         DataError: It cannot be read.
-        MarkError: It holds no images, or none with labels.
+        MarkError: It contains no labelled images.
     """
     if not is_arrays(path):
         raise MarkError(f"{path}: a learnable watermark needs images; give an .npz file")
@@ -211,7 +208,7 @@ def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
 
 
 def _written(cells: NumericTable, marked: NDArray[np.float64], kept: Collection[str]) -> Marked:
-    """Write a table whose numbers were changed; all other cells stay as they are."""
+    """Write a table with its watermarked numbers; all other cells are unchanged."""
     table, stream = cells.table, io.StringIO()
     changed = (marked != cells.values) & np.isfinite(marked)
     changed[:, [name in kept for name in table.names]] = False

@@ -22,7 +22,7 @@ from .errors import MarkError
 from .handout import load
 
 PROBES_MAX: Final = 1000
-"""The most images that a model is asked about."""
+"""The most images used to probe a model."""
 
 
 def trace_file(

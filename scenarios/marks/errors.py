@@ -6,9 +6,9 @@ from ..errors import ScenarioError
 class MarkError(ScenarioError):
     """A model, its card, a key or a register cannot be used.
 
-    One sentence: what, where, what to do.
+    The message is one sentence with the cause, the place and the remedy.
     """
 
 
 class CardError(MarkError):
-    """A model is not what its card says, or the card is not signed by a member."""
+    """A model does not match its card, or the card is not signed by a member."""

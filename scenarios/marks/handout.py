@@ -1,7 +1,7 @@
 """Exported models with a signed provenance card, which is verified when they are read.
 
-The recorded model stays as it is: training goes on from it. A copy for a member differs from it by
-the member's fingerprint (`fl.marks.fingerprint`).
+The recorded model is never changed, because training continues from it. A member's copy differs
+from it by that member's fingerprint (`fl.marks.fingerprint`).
 """
 
 from collections.abc import Mapping
@@ -26,7 +26,7 @@ from .statements import STATEMENT_SIZE_MAX, checked, stated
 
 CARD_KIND: Final = "urn:tclearn:model-card:v1"
 CARD_SUFFIX: Final = ".card.json"
-"""Ends the name of the card that stands beside a model."""
+"""The suffix of the card, which is stored next to its model."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,14 +41,14 @@ class SuspectModel:
 
 @dataclass(frozen=True, slots=True)
 class Card:
-    """What the card of a model says."""
+    """The content of a model card."""
 
     signer: NodeId
-    """Who handed it out."""
+    """The member that exported the model."""
     height: int
-    """Where the model was accepted."""
+    """The height at which the model was accepted."""
     member: str | None
-    """For whom the copy is; None if it is not a member's."""
+    """The recipient of the copy; None if it has no fingerprint."""
 
 
 def card(
@@ -59,15 +59,12 @@ def card(
     key: PrivateKey,
     preprocessing: Mapping[str, Any] | None,
 ) -> bytes:
-    """Return the signed card of a model that is handed out.
+    """Return the card of an exported model, signed with the voting key of `node`.
 
     Args:
-        files: What is handed out, by name: the weights first, then the same model in other forms.
-        source: Where they come from.
-        member: For whom the copy is; None if it is the recorded model itself.
-        node: Who hands it out.
-        key: Its voting key.
-        preprocessing: As `fl.prepared.preprocessing` gives it; None if it is not known.
+        files: The exported files by name: the weights first, then the same model in other formats.
+        member: The recipient of the copy; None for the recorded model itself.
+        preprocessing: The result of `fl.prepared.preprocessing`; None if unknown.
     """
     weights = next(iter(files.values()))
     said = {
@@ -86,7 +83,7 @@ def load(path: Path) -> SuspectModel:
     """Read a model in any form that `fl.foreign` knows, without checking its origin.
 
     Raises:
-        MarkError: It cannot be read, or holds no model.
+        MarkError: It cannot be read, or contains no model.
     """
     try:
         weights = foreign_weights(_read(path))
@@ -103,11 +100,11 @@ def _read(path: Path) -> bytes:
 
 
 def verified_card(path: Path, chain: ChainState) -> Card:
-    """Return the card of a model, if a member signed it and it has the digest of the file.
+    """Return the card of a model, if a member signed it and its digest matches the file.
 
     Args:
-        path: The model; its card stands beside it.
-        chain: Any state of the chain that it was accepted on.
+        path: The model; its card is stored next to it.
+        chain: Any state of the chain that accepted the model.
 
     Raises:
         CardError: The card is forged, or belongs to another file or another chain.
@@ -141,5 +138,5 @@ def verified_card(path: Path, chain: ChainState) -> Card:
 
 
 def card_of(model: Path) -> Path:
-    """Where the card of a model stands."""
+    """The path of a model's card."""
     return model.with_name(model.name + CARD_SUFFIX)

@@ -1,4 +1,4 @@
-"""Secret keys of marks and seals, as files."""
+"""Key files of watermarks and seals."""
 
 import secrets
 from pathlib import Path
@@ -11,7 +11,7 @@ from .errors import MarkError
 
 
 def key_digest(key: bytes) -> str:
-    """Return what is registered of a key: it tells nothing of it."""
+    """Return the digest under which a key is registered; it does not reveal the key."""
     return digest("tclearn/mark-key/v1", [key]).hex()
 
 
@@ -19,7 +19,7 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
     """Read a watermark key of 64 hexadecimal digits; with `make`, generate a missing one.
 
     Raises:
-        MarkError: It cannot be read or written, or holds something else.
+        MarkError: It cannot be read or written, or is not a key.
     """
     try:
         if make and not path.exists():

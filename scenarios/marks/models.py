@@ -1,4 +1,4 @@
-"""Exports the model of a run, embeds watermarks, and finds them again."""
+"""Exports the model of a run, embeds watermarks, and detects them."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -107,7 +107,7 @@ def export_model(
 def embed_mark(
     model: Path, path: Path, *, run: Path, owner: str, key: Path, bits: int
 ) -> Registration:
-    """Train an owner's mark into a model, and register it."""
+    """Train an owner's watermark into a model, and register it."""
     check_new(path)
     scenario, source = unpacked(run), recorded_model(run)
     node = _member(owner, source)
@@ -216,7 +216,7 @@ def _member(name: str, source: RecordedModel) -> NodeId:
     """Return a member by name.
 
     Raises:
-        MarkError: There is none of that name.
+        MarkError: No member has that name.
     """
     if name not in source.keys:
         raise MarkError(f"{name} is not a member; members are {', '.join(sorted(source.keys))}")

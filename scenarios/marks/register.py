@@ -1,4 +1,4 @@
-"""The tamper-evident register of watermarks: who claimed which model, in which order.
+"""The tamper-evident register of watermarks: the ordered claims to models.
 
 Models are exported after the ledger has ended, so registrations are stored in a file next to it.
 Each is signed by a member and names the digest of its predecessor; the first names the chain. If
@@ -24,7 +24,7 @@ from .errors import MarkError
 from .statements import STATEMENT_SIZE_MAX, checked, stated
 
 MARKS_FOLDER: Final = "marks"
-"""Of a run: the register, and the key of the fingerprints."""
+"""The folder of a run that contains the register and the fingerprint key."""
 REGISTER_FILE: Final = "register.jsonl"
 KEY_FILE: Final = "fingerprints.key"
 REGISTRATIONS_MAX: Final = 100_000
@@ -39,13 +39,13 @@ class Registration:
     """One line of the register."""
 
     number: int
-    """Its place, from 1."""
+    """Its position, from 1."""
     role: Role
-    """A claim of ownership, or a copy that a member got."""
+    """A claim of ownership, or a copy exported for a member."""
     name: NodeId
-    """Whose claim or copy it is."""
+    """The owner or the recipient."""
     key: str
-    """What `keys.key_digest` gives of the key of the mark."""
+    """The `keys.key_digest` of the watermark key."""
     height: int
     """Height of the recorded model that was marked."""
     model: str
@@ -92,7 +92,7 @@ def register(
 
 
 def _read(run: Path, source: RecordedModel) -> tuple[tuple[Registration, ...], bytes, Digest]:
-    """The registrations, the lines, and the digest that the next one names."""
+    """The registrations, their bytes, and the digest that the next entry must name."""
     path = run / MARKS_FOLDER / REGISTER_FILE
     last, found, lines = source.chain.chain_id, list[Registration](), b""
     if not path.exists():

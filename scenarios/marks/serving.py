@@ -20,7 +20,7 @@ from .errors import MarkError
 
 
 def fitted_in(scenario: Scenario, run: Path) -> Fitted | None:
-    """Return the preprocessing of a run; None if its data are not here."""
+    """Return the preprocessing of a run; None if its data were not found."""
     there = with_data(scenario, run, None)
     return None if there is None else fitted_by(there, stream_seed(scenario.seed, "cohort"))
 
@@ -30,7 +30,7 @@ def served(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) ->
 
     Raises:
         MarkError: The libraries are not installed, or ONNX cannot express the model.
-        MisfitError: The model is code that nobody has allowed to run.
+        MisfitError: The model is user code, and running it was not allowed.
     """
     pin()
     spec = _spec(scenario, run, file)
@@ -48,7 +48,7 @@ def served(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) ->
 
 
 def _spec(scenario: Scenario, run: Path, file: bytes) -> ModelSpec:
-    """The architecture; that of a module depends on the form of the data."""
+    """The architecture; that of a module depends on the shape of the data."""
     if not isinstance(scenario.model, CnnModel | ModuleModel):
         return spec_of(file)
     there = with_data(scenario, run, None)

@@ -1,8 +1,8 @@
-"""Signed statements about files, as software supply chains write them.
+"""Signed statements about files, in the format of software supply chains.
 
-A statement of in-toto (Statement v1) is wrapped in a DSSE envelope (v1), as in OpenSSF's model
-signing. The signature is a hospital's, by its voting key. Sources:
-https://github.com/in-toto/attestation, https://github.com/secure-systems-lab/dsse.
+An in-toto statement (Statement v1) is wrapped in a DSSE envelope (v1), as in OpenSSF's model
+signing. A hospital signs it with its voting key. Sources: https://github.com/in-toto/attestation,
+https://github.com/secure-systems-lab/dsse.
 """
 
 import json
@@ -30,14 +30,12 @@ def stated(
     node: NodeId,
     key: PrivateKey,
 ) -> bytes:
-    """Return a signed statement, one line of JSON.
+    """Return a statement signed with the voting key of `node`, as one line of JSON.
 
     Args:
-        kind: What sort of statement it is: a URI.
+        kind: The predicate type, a URI.
         subject: SHA-256 in hexadecimal, by the name of each file.
-        predicate: What is said of them.
-        node: Who says it.
-        key: Its voting key.
+        predicate: The claims about the files.
     """
     statement = {
         "_type": _STATEMENT_TYPE,
@@ -78,7 +76,7 @@ def checked(
         verify(keys[NodeId(node)], signature, _preimage(payload), None)
     except SignatureError:
         raise MarkError(f"the signature of {node} does not verify") from None
-    try:  # what follows was signed by a member, who may write nonsense all the same
+    try:  # a member signed the payload, but it may still be malformed
         subject, predicate = _read(payload, kind)
     except (ValueError, KeyError, TypeError, RecursionError):
         raise MarkError(f"{node} signed something other than a statement {kind}") from None
@@ -86,7 +84,7 @@ def checked(
 
 
 def _unpacked(data: bytes) -> tuple[bytes, str, bytes]:
-    """The payload of an envelope, and its one signer and signature; any error if it is none."""
+    """The payload, signer and signature of an envelope; raises if it is malformed."""
     envelope = json.loads(data[:STATEMENT_SIZE_MAX])
     (signed,) = envelope["signatures"]
     if envelope["payloadType"] != _PAYLOAD_TYPE or not isinstance(signed["keyid"], str):
@@ -96,7 +94,7 @@ def _unpacked(data: bytes) -> tuple[bytes, str, bytes]:
 
 
 def _read(payload: bytes, kind: str) -> tuple[Mapping[str, str], Mapping[str, Any]]:
-    """The digests and the predicate of a statement; any error if it is none of this kind."""
+    """The digests and predicate of a statement; raises if it is malformed or of another kind."""
     statement = json.loads(payload)
     subject = {str(each["name"]): str(each["digest"]["sha256"]) for each in statement["subject"]}
     predicate = statement["predicate"]

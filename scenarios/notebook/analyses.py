@@ -66,7 +66,7 @@ def audited(run: "RunResult | str | Path") -> PrintedAudit:
 
 
 def compared(runs: Sequence["RunResult | str | Path"]) -> PrintedComparison:
-    """Set runs side by side."""
+    """Compare runs."""
     found = [each if isinstance(each, RunResult) else load_run(each) for each in runs]
     return _as(PrintedComparison, compare_with_security(found))
 

@@ -39,7 +39,7 @@ def run_given(
     """Run a scenario in a free folder. `tclearn.run` describes the arguments.
 
     Raises:
-        KeyboardInterrupt: Somebody interrupted it; what was recorded is kept.
+        KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
     """
     suffixes = ("",) if data is None else ("", ".csv")
     document, place = _opened(
@@ -71,7 +71,7 @@ def run_given(
 def study_given(
     source: Source, out: Path | None, settings: Settings, seed: int | None, workers: int | None
 ) -> "StudyResults":
-    """Run a study, however it is given; resume it if `out` is not empty."""
+    """Run a study, given in any form; resume it if `out` is not empty."""
     from ..studies.plan import plan
     from ..studies.running import STUDIES_FOLDER, StudyInterruptedError, run_study, study_command
     from ..studies.source import study_from

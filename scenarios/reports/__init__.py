@@ -1,8 +1,8 @@
 """Reports of runs and studies: one HTML page, and figures for a paper.
 
-A chart is a value (`chart`). `run_report` and `study_report` make charts of results; `document`
-puts them into a page that needs no network, `figures` draws them for a paper. Nothing here decides
-anything: reports read what is there.
+A chart is a value (`chart`). `run_report` and `study_report` build charts from results; `document`
+puts them into a page that needs no network, and `drawing` draws them for a paper. Reports only read
+results and decide nothing.
 """
 
 __all__ = [

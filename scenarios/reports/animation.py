@@ -1,13 +1,13 @@
-"""Messages and votes of chosen slots, as the page plays them: few bytes for many messages.
+"""The messages and votes of selected slots, in a compact encoding for the page's player.
 
-The trace has a line for each message that is sent and one for each that arrives. What arrives is
-paired with what was sent by order: the n-th arrival of a kind, from one hospital at another, with
-the n-th sending of that kind. Updates are sent without a line of their own; they are drawn from the
-usual flight time before they arrive, and marked so.
+The trace has one line for each send and one for each arrival. They are paired by order: the n-th
+arrival of a kind from one hospital at another matches the n-th send of that kind. Sends of updates
+have no line; they are drawn as starting one usual flight time before their arrival, and are marked
+as estimates.
 
-A slot is a stream of unsigned LEB128 numbers, in base64. For each sending:
+A slot is a stream of unsigned LEB128 numbers, in base64. For each send:
 
-    time since the one before (us) · sender · kind · author · size in bytes, 0 where it is not known
+    time since the previous send (us) · sender · kind · author · size in bytes, 0 if unknown
     number of arrivals, and for each: receiver · flight time (us)
 """
 
@@ -21,21 +21,22 @@ from typing import Any, Final
 from ..runs.errors import ReportError
 
 MESSAGES_SIZE_MAX: Final = 2**20
-"""Bytes of messages, in base64, that a page holds."""
+"""The most bytes of messages in a page, in base64."""
 HELD_MAX: Final = 1_000_000
-"""Lines of the trace that are held at once; when half of them are, no more slots are begun that
-nothing is special about, and when all are, none but those that were asked for."""
+"""The most trace lines in memory. At half of this limit no more ordinary slots are started, and at
+the limit only requested ones.
+"""
 EVENTS_MAX: Final = 20_000
 """The most other events of a slot that are kept."""
 DETAIL_MAX: Final = 120
-"""Characters of what is told of an event."""
+"""The most characters of an event's detail."""
 
 _SENT, _ARRIVED = "send", "deliver"
 _SAID: Final = frozenset(
     {"vote", "nominate", "prepare", "confirm"}
     | {"pre-prepare", "view-prepare", "view-commit", "view-change", "new-view"}
 )
-"""What a hospital says on its way to a decision."""
+"""The kinds of statement that lead to a decision."""
 _OF_NO_SLOT: Final = frozenset(
     {"crash", "recover", "accuse", "refuse", "catch-up", "alarm", "read-only", "read-write"}
 )
@@ -48,38 +49,38 @@ class SlotPart:
     slot: int
     """The slot."""
     start_us: int
-    """When its first event happened."""
+    """The time of its first event."""
     end_us: int
-    """When its last did."""
+    """The time of its last event."""
     message_count: int
     """Messages that arrived."""
     messages: str
-    """All sendings and arrivals, in base64."""
+    """All sends and arrivals, in base64."""
     events: tuple[tuple[int, int, str, str], ...]
-    """Time since the start (us), who, what, and what else there is to say."""
+    """Time since the start (us), instance, event and detail."""
     down: tuple[int, ...]
-    """Who was down when it began."""
+    """The instances that were down at its start."""
 
 
 @dataclass(frozen=True, slots=True)
 class AnimationPart:
-    """What can be played."""
+    """The data of the player."""
 
     instances: tuple[str, ...]
-    """Who: hospitals and twins."""
+    """Hospitals and twins."""
     kinds: tuple[str, ...]
     """Kinds of messages."""
     slots: tuple[SlotPart, ...]
-    """What there is, in order."""
+    """The included slots, in order."""
     why: Mapping[int, str]
-    """What is special about a slot."""
+    """The reason why a slot is of interest."""
     left_out: tuple[int, ...]
-    """Slots of the run that are not here."""
+    """Slots of the run that are omitted."""
     refused: tuple[int, ...]
-    """Slots that were asked for and are too large."""
+    """Requested slots that are too large."""
 
     def data(self) -> dict[str, Any]:
-        """What is embedded, as JSON."""
+        """The JSON that the page embeds."""
         return {
             "instances": list(self.instances),
             "kinds": list(self.kinds),
@@ -101,14 +102,14 @@ class AnimationPart:
 
 @dataclass(slots=True)
 class _Slot:
-    """What is gathered of a slot; numbers of instances and kinds, times in microseconds."""
+    """The collected lines of a slot; instances and kinds are indices, times are microseconds."""
 
     sent: list[tuple[int, int, int, int, int]] = field(default_factory=list)
     """Time, sender, kind, author, bytes."""
     arrived: list[tuple[int, int, int, int, int]] = field(default_factory=list)
     """Time, receiver, sender, kind, author."""
     events: list[tuple[int, int, str, str]] = field(default_factory=list)
-    """Time, who, what, detail."""
+    """Time, instance, event, detail."""
 
 
 def gather(
@@ -119,18 +120,17 @@ def gather(
     *,
     size_max: int = MESSAGES_SIZE_MAX,
 ) -> AnimationPart | None:
-    """Choose slots and lay them out, as many as fit; None where the trace has no slot.
+    """Select and encode as many slots as fit; None if the trace has no slot.
 
     Args:
         events: The lines of a trace.
         instances: Hospitals and twins, in the order of the scenario.
-        special: Slots that come first, and why.
-        asked: Slots that were asked for; they come before all.
-        size_max: Bytes of base64 that may be taken.
+        special: Slots with priority, each with the reason.
+        asked: Requested slots; they have the highest priority.
+        size_max: The limit in bytes of base64.
 
     Raises:
-        ReportError: When a line of the trace cannot be used, or a slot is asked for that is not
-            in it.
+        ReportError: A trace line is malformed, or a requested slot is not in the trace.
     """
     number = {name: index for index, name in enumerate(instances)}
     kinds: dict[str, int] = {}
@@ -170,7 +170,7 @@ def gather(
 
 
 class _Wanted:
-    """Which slots are gathered while their number is not known yet."""
+    """Selects the slots to collect while the trace is still being read."""
 
     def __init__(self, asked: Sequence[int], special: Mapping[int, str]) -> None:
         self._asked = tuple(dict.fromkeys(asked))
@@ -179,10 +179,10 @@ class _Wanted:
         self.seen: set[int] = set()
         """Every slot of the trace."""
         self.held = 0
-        """Lines that are held."""
+        """The number of lines in memory."""
 
     def __contains__(self, slot: int) -> bool:
-        """Whether the slot is gathered; asked about in the order of the trace."""
+        """Whether the slot is collected; must be called in the order of the trace."""
         if slot in self._begun:
             self.held += 1
             return True
@@ -197,7 +197,7 @@ class _Wanted:
         return True
 
     def in_order(self) -> Iterator[int]:
-        """What is gathered, the most wanted first."""
+        """The collected slots, highest priority first."""
         first = dict.fromkeys((*self._asked, *self._special, *sorted(self._begun)))
         yield from (slot for slot in first if slot in self._begun)
 
@@ -210,7 +210,7 @@ def _take(
     wanted: _Wanted,
     loose: list[tuple[int, int, str, str]],
 ) -> None:
-    """Put one line of the trace where it belongs."""
+    """Add one trace line to its slot."""
     what = event["event"]
     if event["at"] not in number:
         return
@@ -236,10 +236,10 @@ def _take(
 
 
 def _whole(event: Mapping[str, Any], key: str) -> int:
-    """A number of an event.
+    """An integer field of an event.
 
     Raises:
-        KeyError, ValueError: It is not there, or none that a trace has.
+        KeyError, ValueError: The field is missing or out of range.
     """
     value = event[key]
     if type(value) is not int or value < 0:
@@ -248,11 +248,11 @@ def _whole(event: Mapping[str, Any], key: str) -> int:
 
 
 def _event(what: str, event: Mapping[str, Any]) -> tuple[str, str] | None:
-    """What the page is told of a step of a hospital; None where it is no step."""
+    """The player's event and detail for a trace line; None if the player ignores it."""
     if what == "verdict":
         return ("accepts" if event["accept"] else "refuses", str(event["reason"])[:DETAIL_MAX])
     if what == "externalize":
-        # SCP says so in a statement first, which has no value beside it.
+        # SCP first announces this in a statement, whose line has no value.
         return ("decides", str(event["value"])) if "value" in event else ("says", what)
     if what == "append":
         return "records", str(event["type"])[:DETAIL_MAX]
@@ -292,7 +292,7 @@ def _laid_out(slot: int, kept: _Slot, loose: Sequence[tuple[int, int, str, str]]
             _put(stream, flight_us)
         before = each.time_us
     events = [*kept.events, *(event for event in loose if start <= event[0] <= end)]
-    events.sort(key=lambda event: event[0])  # stable: what happened at one time stays in order
+    events.sort(key=lambda event: event[0])  # stable sort: simultaneous events keep their order
     return SlotPart(
         slot,
         start,
@@ -306,7 +306,7 @@ def _laid_out(slot: int, kept: _Slot, loose: Sequence[tuple[int, int, str, str]]
 
 @dataclass(slots=True)
 class _Sending:
-    """One message on its way to whoever got it."""
+    """One sent message with its arrivals."""
 
     time_us: int
     sender: int
@@ -318,7 +318,7 @@ class _Sending:
 
 
 def _paired(kept: _Slot) -> list[_Sending]:
-    """Sendings in order of time, each with its arrivals."""
+    """Sends in order of time, each with its arrivals."""
     sendings = [_Sending(*each) for each in sorted(kept.sent)]
     of_kind: defaultdict[tuple[int, int, int], list[_Sending]] = defaultdict(list)
     for each in sendings:

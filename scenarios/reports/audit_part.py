@@ -1,4 +1,4 @@
-"""The audit of a run as a section of its page: who is convicted, what was checked, what is open."""
+"""The audit section of a run's page: faulty hospitals, findings, coverage and limits."""
 
 from collections.abc import Iterator
 from pathlib import Path

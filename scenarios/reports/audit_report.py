@@ -1,7 +1,7 @@
-"""An audit in words: what was checked, the verdict, who is convicted, and what stays open.
+"""The text of an audit report: checks, verdict, faulty hospitals and limits.
 
-The content is made once, as sections of plain text; the terminal, Markdown and HTML differ in how
-they write it. The page is one file without scripts, and loads nothing.
+The content is built once, as sections of plain text, and written to a terminal, Markdown or HTML.
+The page is one file without scripts, and loads nothing.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -28,9 +28,9 @@ from ..text.shell import command_line, shell_word
 from ..text.words import first_of, or_dash, plural, short_digest
 
 _NAMES_MAX: Final = 5
-"""Files that are no part of a ledger that a report names; ``--json`` has all."""
+"""The most foreign files that a report names; ``--json`` has all."""
 GROUPS_MAX: Final = 100
-"""Groups of findings that a report tells; ``--json`` has every finding."""
+"""The most groups of findings in a report; ``--json`` has every finding."""
 
 MEANINGS: Mapping[Judgement, str] = {
     Judgement.VALID: "Every requested check passed, and nothing is missing.",
@@ -38,7 +38,7 @@ MEANINGS: Mapping[Judgement, str] = {
     Judgement.VALID_PREFIX: "No rule is broken, but a replica ends in a torn write.",
     Judgement.INVALID: "At least one rule is broken.",
 }
-"""What a verdict says."""
+"""The meaning of each verdict."""
 _LEVELS: Mapping[Level, str] = {
     Level.L0: "the framing of the records",
     Level.L1: "the chain",
@@ -52,29 +52,29 @@ _VOUCHERS: Mapping[str, Callable[[Coverage], int | None]] = {
     "anchored": lambda covered: covered.anchor,
     "witnessed": lambda covered: covered.policy,
 }
-"""The columns for who vouches for how many records; those that were not asked are left out."""
+"""Columns that count the blocks covered by each source of trust, if it was given."""
 
 Rows = tuple[tuple[str, ...], ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where things are, so that a reader can check them."""
+    """The paths that a report names, so that a reader can check its findings."""
 
     subject: AuditTarget
-    """What was audited."""
+    """The audited run or replica."""
     path: Path
-    """As the user named it."""
+    """Its path as the user gave it."""
     evidence: Path | None = None
     """The folder in which the evidence was written."""
 
     def file(self, name: str) -> str:
-        """A file that a finding names, as it can be given to a program."""
+        """The path of a finding's file, usable as a command argument."""
         inside = self.subject.root / name
         return shell_word(str(inside if inside.exists() else name))
 
     def check(self, charge: ProvenFault) -> str:
-        """The command that shows what a hospital did."""
+        """The command that shows a hospital's fault."""
         if charge.proof is EvidenceSource.WORD:
             height, replica = str(charge.heights[0]), str(charge.judged_by)
             shown = ["tclearn", "ledger", "show", str(self.subject.root), height]
@@ -91,13 +91,13 @@ class Place:
         return command_line(["tclearn", "evidence", file, *genesis])
 
     def _replica(self, name: str | None) -> Path:
-        """The folder of a replica that a report names; a copy is called by its path."""
+        """The folder of a replica that a report names; a copy is named by its path."""
         ours = {each.name: each for each in self.subject.replicas}
         return next(iter(ours.values())) if name is None else ours.get(name, Path(name))
 
 
 def coverage(report: AuditReport) -> Rows:
-    """The replicas, those that are missing too, and who vouches for how many records of each."""
+    """One row for each replica, present or missing, with the number of blocks covered."""
     asked = {
         name: covered_of
         for name, covered_of in _VOUCHERS.items()
@@ -120,7 +120,7 @@ def coverage(report: AuditReport) -> Rows:
 
 
 def checked(report: AuditReport) -> Iterator[str]:
-    """How much was checked."""
+    """The counts of checked items."""
     counts = report.counters
     yield (
         f"level {report.level.name}: {counts.records} blocks, {counts.signatures} signatures "
@@ -139,14 +139,14 @@ def checked(report: AuditReport) -> Iterator[str]:
 
 
 def passed_over(report: AuditReport) -> Iterator[str]:
-    """What lies in the ledger's folders and is no part of it, in a sentence."""
+    """A sentence that names the foreign files in the ledger's folders."""
     names = report.passed_over
     if names:
         yield f"ignored (not part of a ledger): {first_of(names, _NAMES_MAX)}"
 
 
 def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
-    """For each hospital and rule that it broke a sentence, and the command that shows it."""
+    """One sentence for each hospital and violated rule, with the command that shows it."""
     for each in charges(report.findings, report.recorded):
         heights = " to ".join(map(str, each.heights))
         where = f"height {heights}" if len(each.heights) < 2 else f"heights {heights}"
@@ -159,7 +159,7 @@ def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
 
 
 def found(report: AuditReport, place: Place) -> Iterator[str]:
-    """The findings, those that say the same put together."""
+    """The findings, with equal ones grouped."""
     groups = grouped(report.findings)
     yield from (_group(each, place) for each in groups[:GROUPS_MAX])
     if len(groups) > GROUPS_MAX:

@@ -1,4 +1,4 @@
-"""The blocks of one replica: who proposed them, how they were judged, who was excluded by them."""
+"""The blocks of one replica, with their proposers, verdicts and exclusions."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -63,11 +63,11 @@ def _blocks(directory: Path) -> Iterator[StoredBlock]:
             block, core_hash = decode_block(record.payload)
             yield StoredBlock(block, core_hash, len(record.payload))
     except (StoreError, Violation):
-        return  # the audit says what is wrong with it
+        return  # the audit reports the cause
 
 
 def excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, str]]:
-    """The hospitals that recorded evidence convicts, and those in quarantine, with reasons."""
+    """The hospitals that are proven faulty on the chain or quarantined, with reasons."""
     convicted: dict[str, str] = {}
     quarantined: dict[str, str] = {}
     for read in () if replica is None else replica.blocks:

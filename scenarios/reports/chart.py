@@ -10,9 +10,9 @@ from typing import Literal, TypeAlias
 from ..text.parts import Role
 
 Place: TypeAlias = float | int | str
-"""Where something stands on an axis: a number, or the name of a category."""
+"""A position on an axis: a number, or the name of a category."""
 Look: TypeAlias = Literal["line", "points", "line+points", "steps", "theory"]
-"""How a line is drawn; ``theory`` is dashed, and never a measurement."""
+"""The style of a line; ``theory`` is dashed, and never a measurement."""
 Symbol: TypeAlias = Literal["circle", "cross", "diamond", "square"]
 
 
@@ -21,48 +21,48 @@ class ChartAxis:
     """One axis of a figure."""
 
     title: str
-    """What it measures, with its unit."""
+    """The quantity, with its unit."""
     low: float | None = None
-    """Where it begins; as the values ask for if None."""
+    """The lower end; None to fit the values."""
     high: float | None = None
-    """Where it ends; as the values ask for if None."""
+    """The upper end; None to fit the values."""
     percent: bool = False
-    """Whether its numbers are shares of one, to be shown in percent."""
+    """Whether its values are fractions, shown as percentages."""
     whole: bool = False
-    """Whether its numbers are counts, with nothing between them."""
+    """Whether its values are integers."""
     log: bool = False
     """Whether its scale is logarithmic."""
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """Places and values that belong together."""
+    """One data series."""
 
     name: str
-    """What the legend calls it; it has no place there if this is empty."""
+    """Its legend entry; empty for none."""
     x: tuple[float, ...]
-    """Where."""
+    """The positions."""
     y: tuple[float | None, ...]
-    """How much; None is a gap."""
+    """The values; None is a gap."""
     role: Role
     """Its colour."""
     look: Look = "line+points"
-    """How it is drawn."""
+    """Its style."""
     symbol: Symbol = "circle"
-    """What its points are."""
+    """The symbol of its points."""
     low: tuple[float | None, ...] = ()
-    """Lower ends of the intervals, one for each place; empty where there are none."""
+    """Lower ends of the intervals, one for each place; empty if there are none."""
     high: tuple[float | None, ...] = ()
     """Upper ends of the intervals."""
     notes: tuple[str, ...] = ()
-    """What else there is to say of each point; empty where nothing is."""
+    """A tooltip for each point; may be empty."""
     size: float = 1.0
-    """How large its points are; larger ones show behind others at the same place."""
+    """The size of its points; larger ones stay visible behind others at the same position."""
 
 
 @dataclass(frozen=True, slots=True)
 class Band:
-    """A span of the horizontal axis in which something was the case."""
+    """A labelled interval of the horizontal axis."""
 
     name: str
     start: float
@@ -74,19 +74,19 @@ class LineChart:
     """Lines and points over two axes."""
 
     key: str
-    """Names its file and its place in the page; stable."""
+    """A stable id, used for its file and its anchor in the page."""
     title: str
-    """What it shows, in a few words."""
+    """A short title."""
     about: str
-    """What it shows and how to read it, in a sentence or two."""
+    """A caption of one or two sentences."""
     x: ChartAxis
     """The horizontal axis."""
     y: ChartAxis
     """The vertical axis."""
     lines: tuple[Line, ...]
-    """What is drawn."""
+    """The data series."""
     bands: tuple[Band, ...] = ()
-    """What is shaded behind the lines."""
+    """The intervals shaded behind the lines."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,15 +94,15 @@ class Bars:
     """One bar for each category."""
 
     name: str
-    """What the legend calls them."""
+    """Their legend entry."""
     values: tuple[float | None, ...]
     """Their lengths, in the order of the categories."""
     role: Role
     """Their colour."""
     notes: tuple[str, ...] = ()
-    """What else there is to say of each; empty where nothing is."""
+    """A tooltip for each bar; may be empty."""
     low: tuple[float | None, ...] = ()
-    """Lower ends of the intervals, one for each bar; empty where there are none."""
+    """Lower ends of the intervals, one for each bar; empty if there are none."""
     high: tuple[float | None, ...] = ()
     """Upper ends of the intervals."""
 
@@ -112,23 +112,23 @@ class BarChart:
     """Bars over categories."""
 
     key: str
-    """Names its file and its place in the page; stable."""
+    """A stable id, used for its file and its anchor in the page."""
     title: str
-    """What it shows, in a few words."""
+    """A short title."""
     about: str
-    """What it shows and how to read it."""
+    """The caption."""
     x: ChartAxis
     """The axis of the categories."""
     y: ChartAxis
     """The axis of the lengths."""
     categories: tuple[Place, ...]
-    """What the bars stand for."""
+    """The names of the categories."""
     bars: tuple[Bars, ...]
-    """What is drawn, each with one bar for each category."""
+    """The data series, each with one bar for each category."""
     stacked: bool = False
-    """Whether bars of one category stand on each other."""
+    """Whether the bars of one category are stacked."""
     lying: bool = False
-    """Whether bars go to the right; for categories with long names."""
+    """Whether the bars are horizontal, for categories with long names."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,11 +136,11 @@ class HeatMap:
     """A table of numbers as colours."""
 
     key: str
-    """Names its file and its place in the page; stable."""
+    """A stable id, used for its file and its anchor in the page."""
     title: str
-    """What it shows, in a few words."""
+    """A short title."""
     about: str
-    """What it shows and how to read it."""
+    """The caption."""
     x: ChartAxis
     """The axis of the columns."""
     y: ChartAxis
@@ -152,11 +152,11 @@ class HeatMap:
     values: tuple[tuple[float | None, ...], ...]
     """By row and column; None is a gap."""
     unit: ChartAxis
-    """What the colour measures."""
+    """The quantity that the colour shows."""
     marks: tuple[tuple[str, ...], ...] = ()
-    """What is written on each cell; empty where nothing is."""
+    """The text on each cell; may be empty."""
     notes: tuple[tuple[str, ...], ...] = ()
-    """What else there is to say of each cell; empty where nothing is."""
+    """A tooltip for each cell; may be empty."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,36 +164,36 @@ class GraphNode:
     """A node of a graph."""
 
     name: str
-    """What it is called."""
+    """Its label."""
     x: float
-    """Where, from the left; of any scale."""
+    """Its horizontal position, in any unit."""
     y: float
-    """Where, from below."""
+    """Its vertical position, upwards."""
     kind: str
-    """What the legend says that it is; nodes of one kind look alike."""
+    """Its legend entry; nodes of one kind have the same style."""
     role: Role
     """Its colour."""
     symbol: Symbol
-    """What it is drawn as."""
+    """Its symbol."""
     note: str = ""
-    """What else there is to say of it."""
+    """Its tooltip."""
 
 
 @dataclass(frozen=True, slots=True)
 class Graph:
-    """Nodes, and who points to whom."""
+    """A directed graph."""
 
     key: str
-    """Names its file and its place in the page; stable."""
+    """A stable id, used for its file and its anchor in the page."""
     title: str
-    """What it shows, in a few words."""
+    """A short title."""
     about: str
-    """What it shows and how to read it."""
+    """The caption."""
     points: tuple[GraphNode, ...]
     """The nodes."""
     edges: tuple[tuple[int, int], ...]
-    """From which node to which, by their numbers."""
+    """Pairs of node indices: source and target."""
 
 
 Chart: TypeAlias = LineChart | BarChart | HeatMap | Graph
-"""What can be drawn."""
+"""Any kind of chart."""

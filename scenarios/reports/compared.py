@@ -14,7 +14,7 @@ from .measured import measure
 
 
 def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
-    """Set runs side by side; each is audited for its measures.
+    """Compare runs; each is audited for its measures.
 
     Raises:
         ReportError: There are too few or too many runs, or a table is damaged.

@@ -29,11 +29,11 @@ if TYPE_CHECKING:
     from pandas import DataFrame
 
 COLUMNS_MAX: Final = 60
-"""Columns that are printed; frames and JSON have all."""
+"""The most columns that are printed; frames and JSON have all."""
 SITES_MAX: Final = 8
-"""Sites that are printed beside each other."""
+"""The most sites that are printed side by side."""
 NAMES_MAX: Final = 5
-"""Names of a column that are printed, the most frequent."""
+"""The most categories of a column that are printed, by frequency."""
 ALL_ROWS: Final = "all"
 
 
@@ -46,14 +46,14 @@ class Grid(NamedTuple):
 
 @dataclass(frozen=True, slots=True, eq=False, repr=False)
 class DataDictionary(Displayable):
-    """What each column of some data is, and what looks odd; it shows itself."""
+    """A printable description of each column of a data set, with suspicious values."""
 
     check: DataCheck
-    """What was found."""
+    """The result of the check."""
 
     @property
     def columns(self) -> "DataFrame":
-        """One row for each column: its role and kind, gaps, numbers or names, remarks."""
+        """One row per column: role, kind, missing values, range or categories, remarks."""
         import pandas as pd
 
         rows = {
@@ -75,12 +75,12 @@ class DataDictionary(Displayable):
 
     @property
     def remarks(self) -> tuple[str, ...]:
-        """What was passed over in the files, and what looks odd in the columns."""
+        """Skipped parts of the files, and suspicious values in the columns."""
         return remarks_of(self.check)
 
     @property
     def scenario(self) -> str:
-        """A first scenario that learns from a table; empty where nothing can be learned."""
+        """A starter scenario that trains on a table; empty if there is no label to learn."""
         return self.check.first_scenario or ""
 
     def parts(self) -> Iterator[Part]:
@@ -91,15 +91,14 @@ class DataDictionary(Displayable):
 def check_of(
     data: "DataFrame | str | Path", roles: Mapping[str, str | None] = MappingProxyType({})
 ) -> DataCheck:
-    """Look at a frame, a file of data, or the data of a scenario.
+    """Check a frame, a data file, or the data of a scenario.
 
     Args:
-        data: The frame, or a path.
-        roles: The columns `label`, `site` and `patient` of a table, as far as they are known.
+        roles: The columns `label`, `site` and `patient` of a table, if known.
 
     Raises:
         DataError: The data cannot be read.
-        ScenarioError: The scenario is faulty, or there is no such column.
+        ScenarioError: The scenario is invalid, or there is no such column.
     """
     known = {role: name for role, name in roles.items() if name is not None}
     if not isinstance(data, str | Path):
@@ -157,7 +156,7 @@ def as_json(check: DataCheck) -> dict[str, Any]:
 
 
 def figures(dataset: Dataset) -> dict[str, Any]:
-    """Return what a data set is, in a few figures."""
+    """Return the key figures of a data set."""
     return {
         "data": dataset.name,
         "rows": len(dataset),
@@ -169,7 +168,7 @@ def figures(dataset: Dataset) -> dict[str, Any]:
 
 
 def about(dataset: Dataset) -> str:
-    """Say what a data set is, in a sentence."""
+    """Describe a data set in one sentence."""
     known = dataset.patients is not None
     whose = "" if known else "; no patient ids, so each row counts as a patient"
     repeats = repeat_count(dataset)
@@ -182,7 +181,7 @@ def about(dataset: Dataset) -> str:
 
 
 def rows_by_site(dataset: Dataset) -> Mapping[str, Any]:
-    """Return the rows of each site, and all of them."""
+    """Return the rows of each site, and all rows."""
     everything = np.arange(len(dataset))
     if dataset.sites is None:
         return {ALL_ROWS: everything}
@@ -207,7 +206,7 @@ def counts(dataset: Dataset, what: str, found: Mapping[str, SetSummary]) -> Grid
 
 
 def remarks_of(check: DataCheck) -> tuple[str, ...]:
-    """Return what was passed over, and what looks odd."""
+    """Return the remarks on skipped parts and suspicious values."""
     odd = (f"{entry.name}: {said}" for entry in check.dictionary.entries for said in entry.remarks)
     return (*check.dictionary.remarks, *odd)
 
@@ -235,7 +234,7 @@ def _grids(check: DataCheck) -> Iterator[Grid]:
 
 
 def _values(entry: ColumnSummary) -> str:
-    """Say what stands in a column."""
+    """Summarise the values of a column."""
     values = entry.values
     if values.median is not None:
         return f"{values.least:g} to {values.most:g}, median {values.median:g}"
@@ -247,13 +246,13 @@ def _values(entry: ColumnSummary) -> str:
 
 
 def _middle(values: ValueSummary) -> str:
-    """Say what stands in the middle of a site's values, and how many are missing."""
+    """Describe the typical value at a site, and the number of missing ones."""
     found = next(iter(values.names), "-") if values.median is None else f"{values.median:g}"
     return f"{found} ({values.gaps} missing)" if values.gaps else found
 
 
 def _gaps(entry: ColumnSummary) -> str:
-    """Say how many values are missing, and what stands for them."""
+    """Describe the number of missing values, and their markers."""
     if not entry.gap_words:
         return str(entry.values.gaps)
     words = [f"{repr(word) if word else 'empty'}" for word in entry.gap_words]

@@ -1,8 +1,8 @@
 """Six measures of a run's security, each from 0 to 1, each computed from measurements.
 
 The names are those of the radar chart in the article on ZKFL-PQ (docs/norm-proof.md), whose values
-were typed in by hand. Here each value has a formula and its inputs, and is None where an input was
-not measured. A value describes this run; it proves no security.
+were typed in by hand. Here each value has a formula and its inputs, and is None if an input was not
+measured. A value describes this run; it proves no security.
 """
 
 from collections.abc import Callable
@@ -18,15 +18,15 @@ class Dimension:
     """One measure."""
 
     name: str
-    """What it is about."""
+    """Its name."""
     value: float | None
-    """0 to 1; None where it was not measured."""
+    """0 to 1; None if it was not measured."""
     formula: str
-    """How the value comes from the inputs."""
+    """The formula that computes the value from the inputs."""
     inputs: tuple[tuple[str, Number], ...]
-    """What was measured: names as in the formula, and values."""
+    """The measured values, named as in the formula."""
     sentence: str
-    """What it says of this run."""
+    """Its meaning for this run."""
 
 
 def dimensions(measured: Measured) -> tuple[Dimension, ...]:
@@ -166,14 +166,13 @@ _DIMENSIONS: tuple[Callable[[Measured], Dimension], ...] = (
 def _of_bytes(
     measured: Measured, name: str, read: str, sentence: str, *, later: bool = False
 ) -> Dimension:
-    """One less the share of bytes that can be read.
+    """One minus the share of readable bytes.
 
     Args:
-        measured: The measurements.
-        name: Of the dimension.
-        read: What the bytes are called that can be read.
-        sentence: What to say, with ``clear``, ``size`` and ``why`` to be filled in.
-        later: Whether whoever reads has a quantum computer.
+        name: The name of the dimension.
+        read: The name of the readable bytes in the formula.
+        sentence: A template with the fields ``clear``, ``size`` and ``why``.
+        later: Whether the eavesdropper has a quantum computer.
     """
     formula = f"1 - {read} / bytes sent"
     traffic = measured.traffic

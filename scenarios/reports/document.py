@@ -1,7 +1,7 @@
 """A page as one HTML file: it needs no network and no other file.
 
 Its Content-Security-Policy blocks every request, and every script whose digest it does not name.
-Whatever a run or a study contributes is text, never markup or script.
+Content from a run or a study is always text, never markup or script.
 """
 
 import json
@@ -21,7 +21,7 @@ from .palette import KINDS, PALETTE
 from .trust_player import TrustPart
 
 SCRIPT: Final = "page.js"
-"""What every page runs."""
+"""The script of every page."""
 HALF_PX, WIDE_PX, PHONE_PX = 500, 1040, 336
 """Widths of a chart that shares its row, of one that does not, and of both on a phone."""
 HALF_PLACES_MAX: Final = 24
@@ -33,7 +33,7 @@ def render(page: Page) -> str:
     """The page as HTML.
 
     Raises:
-        ReportError: When vl-convert is not installed.
+        ReportError: Vl-convert is not installed.
     """
     more, played = _played(page)
     scripts = [_file(each) for each in (SCRIPT, *more)]
@@ -59,7 +59,7 @@ def render(page: Page) -> str:
 
 
 def _policy(scripts: list[str]) -> str:
-    """Allow what stands in the file and nothing else."""
+    """The Content-Security-Policy, which allows only the content of this file."""
     digests = (b64encode(sha256(each.encode()).digest()).decode("ascii") for each in scripts)
     allowed = " ".join(f"'sha256-{each}'" for each in digests)
     return (
@@ -69,7 +69,7 @@ def _policy(scripts: list[str]) -> str:
 
 
 def _colours() -> str:
-    """Name every colour, and replace those of the charts on dark ground."""
+    """Define every colour, and replace those of the charts on a dark background."""
     light = "".join(f"--{role}:{pair[0]};" for role, pair in PALETTE.items())
     dark = "".join(f"--{role}:{pair[1]};" for role, pair in PALETTE.items())
     charts = "".join(
@@ -82,7 +82,7 @@ def _colours() -> str:
 
 
 def _played(page: Page) -> tuple[tuple[str, ...], Mapping[str, Any]]:
-    """The scripts of its own that a page runs, and what they read by the id of its element."""
+    """The page's additional scripts, and their data by element id."""
     for part in (part for section in page.sections for part in section.parts):
         if isinstance(part, AnimationPart):
             data = {"animation-data": part.data(), "kind-roles": dict(KINDS)}
@@ -93,7 +93,7 @@ def _played(page: Page) -> tuple[tuple[str, ...], Mapping[str, Any]]:
 
 
 def _data(key: str, value: Any) -> Markup:
-    """JSON that no text in it can end early."""
+    """JSON, escaped so that no string can close the script element."""
     text = json.dumps(value, separators=(",", ":"), allow_nan=False, ensure_ascii=False)
     for character in "<>&\u2028\u2029":
         text = text.replace(character, f"\\u{ord(character):04x}")

@@ -18,7 +18,7 @@ from .chart import BarChart, Chart, HeatMap
 from .vega import specification
 
 Format = Literal["svg", "pdf", "png"]
-"""What a figure is written as."""
+"""The file format of a figure."""
 
 COLUMN_PX: Final = 336
 """Width of one column of a paper: 3.5 inches of 96 pixels."""
@@ -27,24 +27,26 @@ PAPER_PX: Final = 687
 PNG_DPI: Final = 300
 """Dots per inch of a PNG."""
 COLUMN_PLACES_MAX: Final = 16
-"""A chart with more places along its axis takes the width of the page."""
+"""A chart with more positions along its axis takes the width of the page."""
 
 _VERSION: Final = "6.4"
 """The version of Vega-Lite; vl-convert contains several."""
 _UNDRAWABLE: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\\\ud800-\udfff\ufffe\uffff]")
-"""What no SVG can hold, and the backslash: vl-convert takes escapes for what they stand for, and
-ends the process where that is no SVG."""
+"""Characters that SVG forbids, and the backslash: vl-convert interprets escapes, and aborts the
+process if the result is not valid SVG.
+"""
 
 
 def svg(chart: Chart, width_px: int, background: str | None = None) -> str:
     """Draw a chart as an SVG element.
 
     Raises:
-        ReportError: When vl-convert is not installed.
+        ReportError: Vl-convert is not installed.
     """
     described = _drawable(specification(chart, width_px)) | {"background": background}
     drawn = str(_vega().vegalite_to_svg(described, vl_version=_VERSION))
-    # Vega counts ids on from drawing to drawing; in a page they must differ, in a file be the same.
+    # Vega's id counter runs across drawings. Ids must be unique in a page, and reproducible in a
+    # file.
     ids = {name: str(number) for number, name in enumerate(re.findall(r' id="(\w+)"', drawn))}
     for name, number in ids.items():
         drawn = re.sub(rf"\b{name}\b", f"{chart.key}-{width_px}-{number}", drawn)
@@ -58,8 +60,8 @@ def write_figures(charts: Sequence[Chart], folder: Path, form: Format) -> list[P
         The files, in the order of the charts.
 
     Raises:
-        OSError: When a file cannot be written.
-        ReportError: When vl-convert is not installed.
+        OSError: A file cannot be written.
+        ReportError: Vl-convert is not installed.
     """
     _vega()
     folder.mkdir(parents=True, exist_ok=True)
@@ -83,7 +85,7 @@ def _file(chart: Chart, form: Format) -> bytes:
 
 
 def _drawable(value: Any) -> Any:
-    """The same description, without what names of others may hold and no drawing can."""
+    """The same specification, without the characters in user text that cannot be drawn."""
     match value:
         case int() if abs(value) >= 2**53:
             return float(value)

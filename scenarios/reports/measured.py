@@ -29,33 +29,33 @@ from ..scenario.quorum_sets import declared_quorum_sets
 from ..scenario.scenario import Scenario
 
 STEPS_MAX = 200_000
-"""The most steps of each question about quorum sets: the same answer on every machine."""
+"""The step limit of each question about quorum sets, so that results are deterministic."""
 
 
 @dataclass(frozen=True, slots=True)
 class LedgerCounts:
-    """What the reference replica of a run holds, counted."""
+    """Counts over the reference replica of a run."""
 
     replica: str
     """Its name."""
     block_count: int
-    """Sound blocks, the genesis included."""
+    """Valid blocks, including the genesis."""
     hospital_count: int
     """Hospitals that were members at some time."""
     committed_count: int
     """Those whose data the genesis commits to."""
     signatures: Mapping[str, int]
-    """Signatures in the seals, by algorithm."""
+    """Signatures in the commit certificates, by algorithm."""
     update_count: int
-    """Updates that recorded candidates combine."""
+    """Updates aggregated in recorded candidates."""
     alone_count: int
-    """Those that are the only one of their candidate: two models in a row show such an update."""
+    """Those that are alone in their candidate; two consecutive models reveal such an update."""
     proven_count: int
     """Those whose norm was proven."""
     attested_count: int
     """Those that their authors signed."""
     hidden_count: int
-    """Those that nobody but their authors has seen: only a sum was opened."""
+    """Those that were masked, so that only their sum was revealed."""
     accepted_count: int
     """Accepted models."""
     contributor_count: int
@@ -67,12 +67,12 @@ class LedgerCounts:
     opinion_count: int
     """Experts' opinions and reviews of data."""
     local_scores: Mapping[str, int]
-    """Of the model accepted last: score on each hospital's own L, in millionths."""
+    """The score of the last accepted model on each hospital's L, in millionths."""
 
 
 @dataclass(frozen=True, slots=True)
 class TrafficTotals:
-    """What went over the wire, in bytes: all, and what whoever taps a link can read."""
+    """The bytes sent, and the bytes that an eavesdropper can read."""
 
     size_bytes: Mapping[str, int]
     """By stage."""
@@ -80,7 +80,7 @@ class TrafficTotals:
     """By stage."""
 
     def clear_share(self, *stages: str) -> float | None:
-        """The readable share of some stages' bytes, or of all; None where they have none."""
+        """The readable share of some stages' bytes, or of all; None if they have none."""
         chosen = stages or tuple(self.size_bytes)
         size = sum(self.size_bytes.get(each, 0) for each in chosen)
         return sum(self.clear_bytes.get(each, 0) for each in chosen) / size if size else None
@@ -91,25 +91,25 @@ class Measured:
     """The measurements behind the radar and the table of principles."""
 
     recorded: LedgerCounts | None
-    """None where no replica holds a genesis."""
+    """None if no replica contains a genesis."""
     audit: AuditReport
     """Levels L0 to L3."""
     traffic: TrafficTotals | None
-    """None where the run wrote no tables."""
+    """None if the run wrote no tables."""
     tolerated_count: int | None
-    """How many hospitals may fail or lie, whichever they are; None if not settled in time."""
+    """The number of arbitrary hospitals that may be faulty; None if undecided in time."""
     third_count: int
     """The most that any protocol tolerates without synchrony: (n - 1) / 3, rounded down."""
     invariants: Mapping[str, Status]
-    """What the run found of each invariant; empty where it did not come to an end."""
+    """The status of each invariant; empty if the run did not finish."""
     busy_us: int | None
     """Simulated computing time of all hospitals."""
     encrypts_updates: bool = False
     """Whether hospitals spent time on the homomorphic encryption of updates."""
     wire: WireBytes | None = None
-    """What an outsider read of the encrypted messages; None if the run did not measure it."""
+    """The data that an eavesdropper read from encrypted messages; None if not measured."""
     seal_lasts: bool = True
-    """Whether what seals messages, if anything does, stands against a quantum computer."""
+    """Whether the transport encryption, if any, is post-quantum."""
 
     @property
     def held_count(self) -> int:
@@ -118,7 +118,7 @@ class Measured:
 
     @property
     def sound_share(self) -> float | None:
-        """The share of all records, over all replicas, in which the audit found nothing."""
+        """The share of blocks without a finding, over all replicas."""
         total = self.audit.counters.records
         broken = {(each.node, each.height, each.file, each.offset) for each in self.audit.findings}
         return max(0.0, 1 - len(broken) / total) if total else None
@@ -128,7 +128,7 @@ def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) ->
     """Measure a run and audit it up to level L3; `progress` receives the bytes just read.
 
     Raises:
-        StoreError: When a ledger cannot be read.
+        StoreError: A ledger cannot be read.
     """
     traffic, busy_us = _traffic(run)
     hospitals, protection = run.scenario.hospitals, run.scenario.protection
@@ -147,14 +147,14 @@ def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) ->
 
 
 def is_post_quantum(algorithm: str) -> bool:
-    """Whether signatures of an algorithm are post-quantum (FIPS 204 do)."""
+    """Whether signatures of an algorithm are post-quantum (those of FIPS 204 are)."""
     return algorithm in ML_DSA
 
 
 def tolerated_count(scenario: Scenario) -> int | None:
-    """How many hospitals may fail or lie before the others halt or part: one less than it takes.
+    """The most faulty hospitals that can neither halt nor split the others.
 
-    That is the smaller of a smallest blocking and a smallest splitting set, less one.
+    This is the size of a smallest blocking or splitting set, whichever is less, minus one.
     """
     fbas = Fbas(declared_quorum_sets(scenario.protocol, scenario.founders))
     sizes = []
@@ -187,7 +187,7 @@ def _invariants(run: RunResult) -> Mapping[str, Status]:
 
 
 def _recorded(run: RunResult) -> LedgerCounts | None:
-    """Count along the reference replica as far as its chain is sound."""
+    """Count over the valid prefix of the reference replica."""
     directory = reference_of(run.path).directory
     count = _Count()
     for step in walk(directory):
@@ -219,7 +219,7 @@ class _Count:
         self._counts["opinions"] += isinstance(body, OpinionNotice | QualityNotice)
         attesting = frozenset(str(each.node) for each in seal.attestations)
         if isinstance(body, CollectionCandidate):
-            self._attesting = attesting  # of hidden updates, whose sum makes the next model
+            self._attesting = attesting  # masked updates, whose sum gives the next model
         if not isinstance(body, ModelCandidate):
             return
         if body.collection is not None:
@@ -237,7 +237,7 @@ class _Count:
             self._local_scores = {node: score for node, score in scores if score is not None}
 
     def _count_signatures(self, block: Block, state: ChainState) -> None:
-        # Who joins by this block signs with the key that it has after it.
+        # A hospital that joins in this block signs with the key that it has afterwards.
         keys = {**state.members.nodes, **state.trust_at(block.core.slot).nodes}
         witnesses = state.genesis.witnesses
         seal = block.seal
@@ -254,7 +254,7 @@ class _Count:
                 self._signatures[witnesses[each.node].algorithm.value] += 1
 
     def result(self, replica: str) -> LedgerCounts | None:
-        """What was counted; None where there was no genesis."""
+        """The counts; None if there was no genesis."""
         if self._state is None:
             return None
         members = {node for each in self._state.memberships for node in each.nodes}

@@ -11,56 +11,56 @@ from .trust_player import TrustPart
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What the page begins with."""
+    """The headline of a page."""
 
     state: Literal["good", "bad", "unsure"]
-    """As expected, not as expected, not to be told."""
+    """As expected, not as expected, or undecided."""
     words: str
     """The verdict in a few words."""
     reason: str
-    """One sentence more."""
+    """One sentence of explanation."""
 
 
 @dataclass(frozen=True, slots=True)
 class Absent:
-    """What would stand here, and why it does not."""
+    """A placeholder for a missing part, with the reason."""
 
     what: str
-    """What is missing."""
+    """The name of the missing part."""
     why: str
-    """Why, and what to do."""
+    """The reason, and a remedy."""
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """Charts that differ by the values of some axes: the reader chooses which to see."""
+    """Charts that differ in the values of some axes; the reader selects one."""
 
     key: str
-    """Names its place in the page."""
+    """Its anchor in the page."""
     axes: tuple[tuple[str, tuple[str, ...]], ...]
-    """Each axis that is chosen by, and its values."""
+    """Each selectable axis, with its values."""
     charts: tuple[tuple[tuple[str, ...], Chart], ...]
-    """A value of each axis, and the chart there."""
+    """Each combination of values, with its chart."""
 
 
 Part: TypeAlias = Chart | Table | Absent | Choice | AnimationPart | TrustPart
-"""What a section is made of."""
+"""Any part of a section."""
 
 
 @dataclass(frozen=True, slots=True)
 class PageSection:
-    """A part of the page that a reader can go to."""
+    """A part of the page with an entry in the navigation."""
 
     key: str
-    """Its address in the page."""
+    """Its anchor in the page."""
     title: str
     """Its heading."""
     words: str
-    """What it is about."""
+    """Its subject."""
     parts: tuple[Part, ...]
-    """What stands in it."""
+    """Its content."""
     command: str = ""
-    """The command that repeats or extends what it shows."""
+    """The command that repeats or extends its results."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,21 +68,21 @@ class Page:
     """A report."""
 
     kicker: str
-    """What kind of report this is, above its title."""
+    """The kind of report, shown above its title."""
     title: str
-    """What it is about."""
+    """Its subject."""
     story: str
-    """What happened, in a sentence or two."""
+    """A summary of one or two sentences."""
     description: str
-    """The author's own words."""
+    """The author's description."""
     verdict: Verdict
-    """What came out."""
+    """The result."""
     facts: tuple[tuple[str, str], ...]
-    """Name and value of what one wants to know first."""
+    """The key facts, as names and values."""
     sections: tuple[PageSection, ...]
     """The rest, in order."""
     repeat: tuple[tuple[str, str], ...]
-    """Name and value of what repeats it: commands, digests, versions."""
+    """The commands, digests and versions that reproduce it."""
 
 
 def charts_of(page: Page) -> tuple[Chart, ...]:

@@ -27,7 +27,7 @@ PALETTE: Final[Mapping[Role, tuple[str, str]]] = {
     "series-7": ("#4f5965", "#b9c2cc"),
     "series-8": ("#7d6608", "#d9c86a"),
 }
-"""Role: on light ground, on dark ground."""
+"""The colours of each role, on a light and on a dark background."""
 
 SERIES: Final[tuple[Role, ...]] = (
     "series-1",
@@ -39,7 +39,7 @@ SERIES: Final[tuple[Role, ...]] = (
     "series-7",
     "series-8",
 )
-"""Colours of lines that mean nothing by themselves."""
+"""Colours of data series; they carry no meaning."""
 
 KINDS: Final[Mapping[str, Role]] = {
     "update": "series-2",

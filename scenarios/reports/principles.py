@@ -21,12 +21,12 @@ Cover = Literal["covered", "partly", "uncovered"]
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """One thing that a principle asks for, and what the run says."""
+    """One requirement of a principle, with its result in the run."""
 
     asks: str
-    """What should be so."""
+    """The requirement."""
     met: bool
-    """Whether it is; False, too, where it is not measured."""
+    """Whether it is met; False if it was not measured."""
     found: str
     """The metric, in words."""
 
@@ -40,17 +40,17 @@ class Principle:
     name: str
     """Its name."""
     needs_cryptography: bool
-    """Whether the first source says so."""
+    """Whether Macq 2021 says that it needs cryptography."""
     mechanism: str
-    """What this program does for it."""
+    """The mechanism of this program that supports it."""
     checks: tuple[Check, ...]
-    """What was looked at."""
+    """Its checks."""
     shown_by: str
     """The command that shows it, with RUN for the directory of the run."""
 
     @property
     def cover(self) -> Cover:
-        """How far the run covers it, as far as the checks tell."""
+        """How far the run covers it, according to the checks."""
         met = [each.met for each in self.checks]
         return "covered" if all(met) else "partly" if any(met) else "uncovered"
 

@@ -27,7 +27,7 @@ def learning_charts(run: RunResult) -> Iterator[Part]:
     """Accuracy and loss on G per round.
 
     Raises:
-        ReportError: When the table of rounds is missing or damaged.
+        ReportError: The table of rounds is missing or damaged.
     """
     rounds = run.rounds
     rounds = rounds[rounds["type"].isin(list(_TYPES))]
@@ -69,7 +69,7 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
 
 
 def _in_force(run: RunResult, rounds: "pd.DataFrame") -> Line:
-    """The score of the accepted model after each round, from the first model on."""
+    """The score of the current model after each round, starting with the initial model."""
     score = run.facts.global_score
     now = None if score is None else score.first
     x, y = [0], [None if now is None else now / _MILLION]
@@ -115,7 +115,7 @@ def judgement_charts(run: RunResult) -> Iterator[Part]:
     """Scores by hospital and round on G and on L, and votes by round.
 
     Raises:
-        ReportError: When a table is missing or damaged.
+        ReportError: A table is missing or damaged.
     """
     refused = {
         (int(row.slot), str(row.hospital)): str(row.reason)
@@ -185,7 +185,7 @@ def _score_note(
 
 
 def _in_order(run: RunResult, names: Iterable[str]) -> list[str]:
-    """Names in the order of the scenario; who is not in it comes last."""
+    """Names in the order of the scenario; other names come last."""
     place = {name: number for number, name in enumerate(run.scenario.instances)}
     return sorted(names, key=lambda name: (place.get(name, len(place)), name))
 
@@ -228,7 +228,7 @@ def traffic_charts(run: RunResult) -> Iterator[Part]:
     """Latency per round, bytes between hospitals, messages and bytes by kind, cost per stage.
 
     Raises:
-        ReportError: When a table is missing or damaged.
+        ReportError: A table is missing or damaged.
     """
     yield _latency(run)
     yield _between(run)

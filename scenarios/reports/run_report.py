@@ -43,7 +43,7 @@ MARKS: dict[str, tuple[str, Role]] = {
     "violated": ("✕ violated", "rejected"),
     "undecided": ("? undecided", "undecided"),
 }
-"""Status to what is written, and its colour."""
+"""The text and the colour of each status."""
 
 
 def run_page(
@@ -52,7 +52,7 @@ def run_page(
     """Lay out the report of a run. It includes the messages of the `asked` slots.
 
     Raises:
-        ReportError: When a file of the run is damaged, or there is no such slot.
+        ReportError: A file of the run is damaged, or there is no such slot.
     """
     scenario = run.scenario
     progress("reading the ledger")
@@ -112,7 +112,7 @@ def run_page(
 
 
 def _setup(run: RunResult) -> PageSection:
-    """What was run."""
+    """The sections on the setup of the run."""
     scenario = run.scenario
     faults = (
         faults_table(scenario) if scenario.faults else Absent("Faults", "the scenario has none")
@@ -127,7 +127,7 @@ def _setup(run: RunResult) -> PageSection:
 
 
 def _outcome(run: RunResult) -> Iterator[PageSection]:
-    """What the tables and the summary of the run say."""
+    """The sections on the tables and the summary of the run."""
     yield PageSection(
         "learning",
         "Learning",
@@ -164,7 +164,7 @@ def _ledger(run: RunResult, replica: ReplicaBlocks | None) -> PageSection:
 
 
 def _or_absent(what: str, make: Callable[[], Iterator[Part]]) -> list[Part]:
-    """What can be made, up to the first table that is not there."""
+    """The parts that can be built, up to the first missing table."""
     parts: list[Part] = []
     try:
         for part in make():
@@ -184,7 +184,7 @@ def _measured(run: RunResult) -> tuple[Measured | None, tuple[Part, ...]]:
 
 
 def _verdict(stated: Verdict, audit: AuditReport | None) -> Verdict:
-    """What the audit says first, then what the run says of itself; the worse colour of the two."""
+    """The audit's verdict, then the run's own, in the worse colour of the two."""
     if audit is None:
         return Verdict("unsure", f"Not audited · {stated.words}", stated.reason)
     judgement = audit.judgement
@@ -199,7 +199,7 @@ def _verdict(stated: Verdict, audit: AuditReport | None) -> Verdict:
 
 
 def _stated(run: RunResult) -> Verdict:
-    """What the run says of itself."""
+    """The verdict that the run itself reports."""
     if run.status == FAILED:
         return Verdict("bad", "The run failed", run.facts.reason or "")
     if run.status == RUNNING:
@@ -279,7 +279,7 @@ def _repeat(run: RunResult) -> Iterator[tuple[str, str]]:
 
 
 def _faults(scenario: Scenario) -> Scenario:
-    """The scenario with its splits carried out, where they can be planned."""
+    """The scenario with its splits expanded into faults, if they can be planned."""
     try:
         return expanded(scenario)
     except SimulationError:
@@ -299,7 +299,7 @@ def _animation(run: RunResult, replica: ReplicaBlocks | None, asked: Sequence[in
 
 
 def _special(run: RunResult, replica: ReplicaBlocks | None) -> Iterator[tuple[int, str]]:
-    """Slots that are worth a look, the most interesting first, and why."""
+    """Slots of interest with the reason, the most interesting first."""
     blocks = () if replica is None else tuple(each.block.core for each in replica.blocks[1:])
     for name, each in _times(run):
         slot = next((core.slot for core in blocks if core.time_us >= each), None)
@@ -317,11 +317,11 @@ def _special(run: RunResult, replica: ReplicaBlocks | None) -> Iterator[tuple[in
 
 
 SPECIAL_MAX = 200
-"""The most slots of one type of record that come first."""
+"""The most slots of one block type that get priority."""
 
 
 def _times(run: RunResult) -> Iterator[tuple[str, int]]:
-    """Which invariants were violated, and when."""
+    """The violated invariants, each with the time of the violation."""
     for name, each in run.facts.verdicts.items():
         if each.time_us is not None:
             yield name, each.time_us

@@ -30,7 +30,7 @@ _ROWS: Final[Mapping[str, str]] = {
     "model_bytes": "a model, bytes",
     "score_bytes": "a score, bytes",
 }
-"""What the summary of a run has, and what it is called."""
+"""The label of each field of the summary."""
 _ITEMS: Final = ("record", "model", "score")
 
 

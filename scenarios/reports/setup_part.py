@@ -97,7 +97,7 @@ def _spans(scenario: Scenario) -> Iterator[tuple[str, int, int | None]]:
 
 
 def _place(time_us: int | None, heights: Sequence[int], times: Sequence[int]) -> float:
-    """Where a time lies between two records."""
+    """The position of a time on the axis of heights, by interpolation."""
     if time_us is None or time_us >= times[-1]:
         return heights[-1]
     after = next(index for index, each in enumerate(times) if each > time_us)

@@ -10,13 +10,13 @@ from .chart import Chart
 from .page_parts import Absent, Choice, Part
 
 Value: TypeAlias = str | int | float | bool
-"""A point of an axis."""
+"""One value of an axis."""
 Axes: TypeAlias = Sequence[tuple[str, Sequence[Value]]]
 """Names and values, in the order of the study."""
 Results: TypeAlias = Mapping[str, Any]
-"""What ``results.json`` says."""
+"""The content of ``results.json``."""
 Where: TypeAlias = Mapping[str, Value]
-"""A point of some axes."""
+"""One value for each of some axes."""
 
 FAULTY: Final = "faulty"
 """The axis of the number of faulty hospitals."""
@@ -25,7 +25,7 @@ HOSPITALS: Final = "hospitals"
 LINES_MAX: Final = 8
 """The most lines of one figure."""
 CHARTS_MAX: Final = 60
-"""The most figures that one choice is made of."""
+"""The most figures in one selector."""
 
 
 def axes_of(results: Mapping[str, Any]) -> list[tuple[str, list[Value]]]:
@@ -34,19 +34,19 @@ def axes_of(results: Mapping[str, Any]) -> list[tuple[str, list[Value]]]:
 
 
 def value_words(value: object) -> str:
-    """A point of an axis as text."""
+    """Format the value of an axis."""
     if isinstance(value, float):
         return f"{value:g}"
     return "-" if value is None else str(value)
 
 
 def is_number(value: object) -> bool:
-    """Whether a point of an axis is a number."""
+    """Whether the value of an axis is a number."""
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
 def lines_axis(axes: Axes, taken: str) -> str | None:
-    """The axis whose values become the lines of a figure; None where there is none for it."""
+    """The axis whose values become the lines of a figure; None if there is none for it."""
     for wanted in (HOSPITALS, "protocol.name"):
         for name, values in axes:
             if name == wanted != taken and 2 <= len(values) <= LINES_MAX:
@@ -58,7 +58,7 @@ def lines_axis(axes: Axes, taken: str) -> str | None:
 
 
 def along_axis(axes: Axes) -> str | None:
-    """The axis that a figure goes along: of numbers, the one with most; else the first."""
+    """The horizontal axis of a figure: the longest numeric one, or else the first."""
     several = [(name, values) for name, values in axes if name != FAULTY and len(values) > 1]
     numbers = [each for each in several if all(map(is_number, each[1]))]
     chosen = max(numbers, key=lambda each: len(each[1]), default=None)
@@ -73,13 +73,12 @@ def chosen_by(
     used: Sequence[str | None],
     make: Callable[[Mapping[str, Value]], Chart | None],
 ) -> Iterator[Part]:
-    """One figure for each point of the axes that no figure shows, for the reader to choose.
+    """One selectable figure for each combination of the axes that are not in `used`.
 
     Args:
-        key: Begins the names of all these figures.
-        axes: All axes.
-        used: Those that a figure shows itself.
-        make: Draws the figure at a point; None where there is nothing to draw.
+        key: The prefix of the figures' ids.
+        used: The axes that each figure shows itself.
+        make: Draws the figure at a point; None if there is nothing to draw.
     """
     others = [(name, values) for name, values in axes if name not in used]
     single = {name: values[0] for name, values in others if len(values) == 1}
@@ -109,14 +108,14 @@ def chosen_by(
 
 
 def _key(key: str, words: Sequence[str], number: int) -> str:
-    """A name for a file: what it shows, and a number lest two are alike."""
+    """A file name: the content, and a number that keeps it unique."""
     plain = [re.sub(r"[^a-z0-9.]+", "-", word.lower()).strip("-.") for word in words]
     joined = "-".join(filter(None, plain))[:80]
     return f"{key}-{number + 1:02d}-{joined}" if joined else key
 
 
 def found_at(found: Sequence[Results], where: Where) -> list[Results]:
-    """What lies at a point; values of one type only are equal."""
+    """The entries at a point; values match only if they have the same type."""
     return [
         each
         for each in found
@@ -129,12 +128,12 @@ def found_at(found: Sequence[Results], where: Where) -> list[Results]:
 
 
 def values_of(results: Results, name: str | None) -> list[Value | None]:
-    """The values of an axis; None alone if there is no such axis."""
+    """The values of an axis; a single None if there is no such axis."""
     return next((list(values) for each, values in axes_of(results) if each == name), [None])
 
 
 def line_name(name: str | None, value: Value | None) -> str:
-    """What the line of a value is called; empty if there are no lines."""
+    """The legend entry of a value; empty if there are no lines."""
     if name is None:
         return ""
     return f"{value} hospitals" if name == HOSPITALS else value_words(value)

@@ -27,7 +27,7 @@ from .study_measures import Scale, meaning_of, other_measures, scale_of, seen_by
 from .study_thresholds import theory_name
 
 _COUNT_MAX: Final = 1000
-"""Above it, an axis of whole numbers has round ones for ticks."""
+"""Above this, an integer axis has ticks at round numbers only."""
 
 
 def rate_parts(results: Results) -> Iterator[Part]:
@@ -59,7 +59,8 @@ def _rates(
         name = line_name(lines, value) or "measured"
         places = tuple(_share(each, results) if share else each["axes"][FAULTY] for each in found)
         drawn.append(_measured(name, places, found, Scale(1.0, ChartAxis("")), number))
-        # Theory that is sure of each cell would lie under the measurement: its step stands beside.
+        # A deterministic prediction would be hidden under the measurement, so it is drawn as a
+        # step.
         steps = _theory_step(results, point, share, number, drawn) if _is_sure(found) else []
         drawn += steps or _theory_of(places, found, number, drawn)
     if not drawn:
@@ -80,7 +81,7 @@ def _rates(
 
 
 def found_measure(cells: Sequence[Results], where: Where) -> str:
-    """What the cells at a point are asked for."""
+    """The measure of the cells at a point."""
     found = found_at(cells, where)
     return str(found[0]["estimate"]["of"]) if found else "it"
 
@@ -115,14 +116,14 @@ def _short(value: float | None) -> str:
 
 
 def _is_sure(found: Sequence[Results]) -> bool:
-    """Whether theory, where it says something, leaves nothing to chance."""
+    """Whether every prediction of theory is deterministic."""
     return all(each["estimate"].get("theory") in (None, 0, 1) for each in found)
 
 
 def _theory_of(
     places: Sequence[float], found: Sequence[Results], number: int, drawn: Sequence[Line]
 ) -> list[Line]:
-    """What theory says of the rates, where it says something."""
+    """The rates that theory predicts, if any."""
     known = [
         (place, each["estimate"]["theory"])
         for place, each in zip(places, found, strict=True)
@@ -137,7 +138,7 @@ def _theory_of(
 def _theory_step(
     results: Results, where: Where, share: bool, number: int, drawn: Sequence[Line]
 ) -> list[Line]:
-    """A line where theory has the threshold: between the last that holds and the next."""
+    """A line at the predicted threshold, between the last tolerated number and the next."""
     lines = []
     for each in found_at(results["thresholds"], where):
         size = each.get("hospitals") or each["axes"].get(HOSPITALS)
@@ -149,7 +150,7 @@ def _theory_step(
 
 
 def _size(cell: Results, results: Results) -> int | None:
-    """How many hospitals a cell has; None where the results do not say."""
+    """The number of hospitals in a cell; None if the results do not record it."""
     count = cell["axes"].get(HOSPITALS)
     if isinstance(count, int) and count > 0:
         return count
@@ -162,7 +163,7 @@ def _share(cell: Results, results: Results) -> float:
 
 
 def estimate_parts(results: Results) -> Iterator[Part]:
-    """The estimate of each cell along the longest axis of numbers, a line for a value of another.
+    """The estimates along the longest numeric axis, with one line per value of another axis.
 
     Cells that have an axis of faulty hospitals are drawn by `rate_parts`.
     """
@@ -228,12 +229,12 @@ def _estimates(results: Results, where: Where, along: str, lines: str | None) ->
 
 
 def _are_counts(results: Results, along: str) -> bool:
-    """Whether an axis has whole numbers only, and few enough for a tick at each."""
+    """Whether an axis has only integers, and few enough for a tick at each."""
     return all(isinstance(each, int) and each < _COUNT_MAX for each in values_of(results, along))
 
 
 def _estimate_bars(results: Results, where: Where, along: str, lines: str | None) -> Chart | None:
-    """The estimates over names, which have no order that a line could follow."""
+    """The estimates as bars, for an axis of unordered names."""
     categories = values_of(results, along)
     drawn: list[Bars] = []
     scale = None
@@ -296,7 +297,7 @@ def _asked(results: Results) -> str:
 
 
 def heat_map_parts(results: Results) -> Iterator[Part]:
-    """The estimate over two axes at once, where there are two with several values."""
+    """The estimate over two axes at once, if two axes have several values."""
     axes = axes_of(results)
     several = [name for name, values in axes if len(values) > 1]
     if len(several) < 2 or results["question"]["kind"] == "threshold":

@@ -10,10 +10,10 @@ from .chart import ChartAxis
 
 @dataclass(frozen=True, slots=True)
 class Scale:
-    """How a measure becomes a number on an axis."""
+    """The conversion of a measure to the unit of an axis."""
 
     factor: float
-    """What a value is multiplied by."""
+    """The factor applied to each value."""
     axis: ChartAxis
     """The axis."""
 
@@ -22,14 +22,14 @@ class Scale:
         return None if value is None else value * self.factor
 
     def words(self, value: float | None) -> str:
-        """A value as people read it."""
+        """Format a value."""
         if value is None:
             return "-"
         return f"{value * self.factor:.1%}" if self.axis.percent else f"{value * self.factor:.4g}"
 
 
 def scale_of(measure: str | None, kind: str) -> Scale:
-    """How a measure is drawn, by the kind of the question."""
+    """The scale of a measure, by the kind of question."""
     known = MEASURES.get(measure or "")
     name = words_of(measure)
     if kind in ("rate", "threshold") or (known is not None and known.kind == "status"):
@@ -46,20 +46,20 @@ def scale_of(measure: str | None, kind: str) -> Scale:
 
 
 def words_of(measure: str | None) -> str:
-    """The name of a measure without its unit, which stands elsewhere."""
+    """The name of a measure without its unit, which is shown elsewhere."""
     known = MEASURES.get(measure or "")
     unit = "" if known is None else known.unit
     return (measure or "the measure").removesuffix(f"_{unit}").replace("_", " ")
 
 
 def meaning_of(measure: str | None) -> str:
-    """What a measure says, as a sentence with a space after it; empty where it is not known."""
+    """The definition of a measure, as a sentence with a trailing space; empty if unknown."""
     known = MEASURES.get(measure or "")
     return "" if known is None else f"{known.meaning[:1].upper()}{known.meaning[1:]}. "
 
 
 def other_measures(results: Mapping[str, Any]) -> list[str]:
-    """Measures beside the one that is asked for, of which not all cells say the same."""
+    """The measures that differ between cells, other than that of the question."""
     cells = results["cells"]
     found = []
     for name in MEASURES:
@@ -72,7 +72,7 @@ def other_measures(results: Mapping[str, Any]) -> list[str]:
 
 
 def seen_by(results: Mapping[str, Any], measure: str) -> Mapping[str, Any]:
-    """The same results, had the study asked for the mean or the rate of another measure."""
+    """The same results, as if the question were the mean or rate of another measure."""
     kind = "rate" if MEASURES[measure].kind == "status" else "mean"
     cells = [
         {

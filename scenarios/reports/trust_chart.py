@@ -17,7 +17,7 @@ from .blocks import ReplicaBlocks, excluded
 from .chart import Graph, GraphNode, Symbol
 
 FORCES_MAX: Final = 150
-"""The most nodes that are laid out by whom they trust; more stand on a circle."""
+"""The most nodes with a force-directed layout; more are placed on a circle."""
 EDGES_MAX: Final = 12_000
 """The most lines of the drawing."""
 
@@ -29,7 +29,7 @@ _KINDS: Final[Mapping[str, tuple[str, Role, Symbol]]] = {
     "stops": ("stops or crashes", "neutral", "square"),
     "honest": ("follows the protocol", "global", "circle"),
 }
-"""What a hospital is drawn as: the first that holds."""
+"""The styles of hospitals; the first that applies is used."""
 
 
 def trust_chart(
@@ -38,13 +38,12 @@ def trust_chart(
     replica: ReplicaBlocks | None,
     charged: Sequence[ProvenFault],
 ) -> Graph:
-    """Draw whom the hospitals of a scenario trust.
+    """Draw the trust graph of a scenario.
 
     Args:
-        scenario: As it was written.
-        expanded: The same with every split carried out.
-        replica: Names the convicted and the quarantined; None where no replica can be read.
-        charged: Whom the audit convicts.
+        expanded: The scenario with every split expanded into faults.
+        replica: The source of convictions and quarantines; None if no replica can be read.
+        charged: The hospitals that the audit proves faulty.
     """
     hospitals = scenario.founders
     quorum_sets = declared_quorum_sets(scenario.protocol, hospitals)
@@ -108,7 +107,7 @@ def _words(quorum_set: QuorumSet) -> str:
 
 
 def quorum_set_table(scenario: Scenario) -> Table:
-    """Which hospitals trust whom, one row for each quorum set."""
+    """One row for each quorum set, with the hospitals that declare it."""
     owners: dict[str, list[str]] = {}
     quorum_sets = declared_quorum_sets(scenario.protocol, scenario.founders)
     for hospital in scenario.founders:
@@ -123,9 +122,9 @@ def quorum_set_table(scenario: Scenario) -> Table:
 def _groups(
     hospitals: tuple[NodeId, ...], quorum_sets: Mapping[NodeId, QuorumSet]
 ) -> list[list[int]]:
-    """Who stands together: the inner sets of all quorum sets; the hospitals of none by themselves.
+    """Group hospitals by the inner sets of all quorum sets; other hospitals are alone.
 
-    Empty where nobody's quorum set has inner sets, or they overlap.
+    The result is empty if there are no inner sets, or if they overlap.
     """
     number = {hospital: index for index, hospital in enumerate(hospitals)}
     found = dict.fromkeys(
@@ -142,12 +141,12 @@ def _groups(
 def _places(
     hospitals: tuple[NodeId, ...], edges: tuple[tuple[int, int], ...], groups: list[list[int]]
 ) -> list[tuple[float, float]]:
-    """On a circle, group beside group; where there are none, by whom they trust if that differs."""
+    """Positions on a circle, by group; without groups, by trust edges if those differ."""
     count = len(hospitals)
     if groups:
         return _grouped(groups, count)
     circle = [(sin(2 * pi * index / count), cos(2 * pi * index / count)) for index in range(count)]
-    alike = len(edges) in (count * (count - 1), count - 1)  # all trust all, or one
+    alike = len(edges) in (count * (count - 1), count - 1)  # all trust all, or all trust one
     if alike or not 3 <= count <= FORCES_MAX:
         return circle
     import networkx as nx

@@ -1,4 +1,4 @@
-"""An interactive trust graph, in which the reader makes nodes fail or lie.
+"""An interactive trust graph, in which the reader crashes nodes or makes them Byzantine.
 
 The page computes the effect from its embedded quorum sets (`page/trust.js`).
 """
@@ -13,26 +13,26 @@ from tclearn.crypto.keys.identity import NodeId
 from ..text.parts import Role
 
 NODES_MAX: Final = 100
-"""The most nodes that are played with."""
+"""The most nodes of an interactive graph."""
 
 
 @dataclass(frozen=True, slots=True)
 class TrustPart:
-    """Nodes that can be let fail or lie."""
+    """The nodes of an interactive graph."""
 
     names: Mapping[NodeId, str]
-    """What each is called, in the order in which they stand."""
+    """The name of each node, in display order."""
     quorum_sets: QuorumSets
-    """Whom each trusts."""
+    """The quorum set of each node."""
     kinds: tuple[tuple[str, Role], ...]
-    """What nodes are, in words, each with its colour."""
+    """The kinds of node, each with its label and colour."""
     kind: Mapping[NodeId, int]
-    """Which of these each node is."""
+    """The kind of each node."""
     groups: Mapping[str, Mapping[NodeId, str]]
-    """By attribute, such as organisation: what the nodes have."""
+    """The value of each node, by attribute such as organisation."""
 
     def data(self) -> dict[str, Any]:
-        """What the page reads: nodes by number, every quorum set once."""
+        """The data for the page: nodes by index, and each distinct quorum set once."""
         number = {node: index for index, node in enumerate(self.names)}
         sets = list(dict.fromkeys(self.quorum_sets[node] for node in self.names))
         return {
@@ -52,7 +52,7 @@ class TrustPart:
 
 
 def _numbered(quorum_set: QuorumSet, number: Mapping[NodeId, int]) -> Sequence[Any]:
-    """A quorum set as [threshold, nodes, inner sets]; nodes that are not shown never speak."""
+    """A quorum set as [threshold, nodes, inner sets]; nodes that are not shown count as failed."""
     return [
         quorum_set.threshold,
         [number[node] for node in quorum_set.validators if node in number],

@@ -18,7 +18,7 @@ def read_answers(path: Path) -> dict[int, int]:
     """Return ratings in millionths, by the height of the model; blank ratings are skipped.
 
     Raises:
-        DataError: The file cannot be read, or a cell is faulty.
+        DataError: The file cannot be read, or a cell is invalid.
     """
     table = read_delimited(path, "")
     answers: dict[int, int] = {}

@@ -33,7 +33,7 @@ Path: TypeAlias = tuple[str | int, ...]
 """The keys and indices that lead to a value of a scenario file."""
 
 Break: TypeAlias = tuple[Path, str]
-"""A broken relation: where, and a sentence."""
+"""A cross-field error: its YAML path and one sentence."""
 
 DEFAULT: Final = "default"
 """The quorum set of every hospital that has none of its own."""
@@ -42,11 +42,11 @@ DEPTH_MAX: Final = NESTING_MAX + 1
 """The deepest nesting of quorum sets; a set without inner sets has depth 1."""
 
 PROFILE_SUFFIX: Final = ".yaml"
-"""How the path of a cost profile ends."""
+"""The suffix of a cost profile."""
 
 
 def known_as(name: str, known: Collection[str]) -> str:
-    """Suggest a known name in place of an unknown one, or list a few that are known."""
+    """Suggest a known name for an unknown one, or list a few that are known."""
     near = get_close_matches(name, known, n=1)
     if near:
         return f"did you mean '{near[0]}'?"
@@ -57,7 +57,7 @@ def known_as(name: str, known: Collection[str]) -> str:
 def breaks_in_names(
     hospitals: Sequence[str], validation: ValidationSection, costs: str
 ) -> Iterator[Break]:
-    """Check what must be unique or reserved."""
+    """Check that names are unique and not reserved."""
     for index in repeated(hospitals):
         yield ("hospitals", index), f"two hospitals are named '{hospitals[index]}'"
     if DEFAULT in hospitals:
@@ -76,12 +76,12 @@ def breaks_in_names(
 
 
 def breaks_in_data(data: DataSection) -> Iterator[Break]:
-    """Check that a source is known, and that each option belongs to the choice it is for."""
+    """Check that the source is known, and that each option applies to the chosen source."""
     if not data.files and data.source not in DATA_SETS:
         source = str(data.source)
         if re.search(r"[/\\]|\.\w{1,8}$", source):
             yield ("data", "source"), of_no_kind(shown(source))
-            return  # what is said of its columns is no fault
+            return  # its column keys are then not reported
         advice = known_as(source, DATA_SETS)
         found, ends = f"unknown data set '{shown(source)}'", ", ".join(DATA_SUFFIXES)
         yield ("data", "source"), f"{found}; {advice} (the path of a file ends in {ends})"
@@ -130,7 +130,7 @@ def breaks_in_planning(
 
 
 def breaks_in_screening(data: DataSection, model: Model) -> Iterator[Break]:
-    """Check that there is somebody to screen, and that encrypted arithmetic reaches so deep."""
+    """Check that there are patients to screen, and that the model fits the encryption's depth."""
     if not data.test_fraction_ppm and ARRAYS_SUFFIX not in {
         suffix_of(each) for each in data.files.values()
     }:
@@ -146,7 +146,7 @@ def breaks_in_screening(data: DataSection, model: Model) -> Iterator[Break]:
 def breaks_in_combination(
     *, combines: bool, admits: bool, scheme: str, proven: bool
 ) -> Iterator[Break]:
-    """Check that single updates are there to be looked at."""
+    """Check that aggregation rules and filters have individual updates to work on."""
     for key in (*(["combination"] if combines else []), *(["admission"] if admits else [])):
         if scheme != "fedavg":
             yield (key,), f"requires the training scheme 'fedavg', found '{scheme}'"
@@ -160,7 +160,7 @@ def breaks_in_combination(
 def breaks_in_tags(
     tags: Mapping[str, Mapping[str, Sequence[str]]], hospitals: Sequence[str]
 ) -> Iterator[Break]:
-    """Check that tags are of hospitals, each of which has one value of a tag at most."""
+    """Check that tags name hospitals, and that a hospital has at most one value per tag."""
     known = frozenset(hospitals)
     for tag, values in tags.items():
         seen: dict[str, str] = {}
@@ -178,7 +178,7 @@ def breaks_in_tags(
 
 
 def breaks_in_protocol(protocol: ProtocolSection, hospitals: Sequence[str]) -> Iterator[Break]:
-    """Check that quorum sets stand exactly with their rule, are sane and cover every hospital."""
+    """Check that quorum sets match the rule, are well-formed, and cover every hospital."""
     yield from _breaks_in_authority(protocol, hospitals)
     yield from _breaks_in_quorum(protocol, len(hospitals))
     path: Path = ("protocol", "quorum_sets")
@@ -198,7 +198,7 @@ def breaks_in_protocol(protocol: ProtocolSection, hospitals: Sequence[str]) -> I
 def breaks_in_quorum_sets(
     path: Path, sets: Mapping[str, QuorumSetSection], known: Collection[str]
 ) -> Iterator[Break]:
-    """Check that quorum sets are sane, and name hospitals that are known."""
+    """Check that quorum sets are well-formed, and name known hospitals."""
     for owner, quorum_set in sets.items():
         if owner != DEFAULT:
             yield from unknown_hospital((*path, owner), owner, known)
@@ -206,7 +206,7 @@ def breaks_in_quorum_sets(
 
 
 def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterator[Break]:
-    """Check that a number of hospitals stands with its rule, and that there are so many."""
+    """Check that a quorum size matches the rule, and does not exceed the hospitals."""
     path: Path = ("protocol", "quorum")
     if protocol.rule != QUORUM:
         if protocol.quorum is not None:
@@ -231,7 +231,7 @@ def _breaks_in_authority(protocol: ProtocolSection, hospitals: Sequence[str]) ->
 def _breaks_in_quorum_set(
     path: Path, quorum_set: QuorumSetSection, known: Collection[str], seen: set[str], depth: int
 ) -> Iterator[Break]:
-    """Check one level and those inside; ``seen`` gathers the validators of the whole tree."""
+    """Check one level and its inner sets; ``seen`` collects the validators of the whole tree."""
     if depth > DEPTH_MAX:
         yield path, f"expected quorum sets nested at most {DEPTH_MAX} deep"
         return
@@ -259,5 +259,5 @@ def unknown_hospital(path: Path, name: str, known: Collection[str]) -> Iterator[
 
 
 def repeated(names: Sequence[str]) -> list[int]:
-    """Return the indices of the names that stand further up already."""
+    """Return the indices of names that repeat an earlier one."""
     return [index for index, name in enumerate(names) if name in names[:index]]

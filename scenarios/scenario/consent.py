@@ -1,4 +1,4 @@
-"""Finds the patients that a scenario's `withdraw` means. No message here quotes an id."""
+"""Finds the patients that a scenario's `withdraw` selects. No message here quotes an id."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass

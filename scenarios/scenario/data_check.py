@@ -1,4 +1,4 @@
-"""Describes data: a data dictionary, and a first scenario for a bare table."""
+"""Describes data: a data dictionary, and a starter scenario for a bare table."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -27,28 +27,29 @@ if TYPE_CHECKING:
 
 _LINE_CHARACTERS: Final = 88
 _UNKNOWN: Final = "?"
-"""Stands for the label until it is found."""
+"""A placeholder for the label until it is found."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class DataCheck:
-    """What is in some data."""
+    """The description of a data set."""
 
     dataset: Dataset
-    """What is learned from."""
+    """The training data."""
     dictionary: Dictionary
     """Its columns."""
     hospitals: Mapping[str, str]
-    """The names of the hospitals by their sites, where each site is one."""
+    """The hospital of each site, if sites are hospitals."""
     first_scenario: str | None = None
-    """For a table alone, a scenario that learns from it; empty if nothing in it can be learned. For
-    a frame, the call that does."""
+    """For a bare table, a scenario that trains on it; for a frame, the call that does. Empty if
+    there is no label to learn.
+    """
     first_step: str = "A starter scenario; save it as a .yaml file, and run it:"
-    """What to do with it."""
+    """Instructions for using that scenario."""
 
 
 def is_data_file(name: str) -> bool:
-    """Whether what is named is a file of data, and no scenario."""
+    """Whether the path names a data file rather than a scenario."""
     return suffix_of(Path(name)) in (*DATA_SUFFIXES, *UNREAD_SUFFIXES)
 
 
@@ -63,7 +64,9 @@ def check_of_scenario(scenario: Scenario) -> DataCheck:
     by_site = data.partition == BY_SITE and data.wards == 1
     hospitals = scenario.hospitals if by_site else ()
     names: dict[str, str] = dict(zip(dataset.site_names, hospitals, strict=False))
-    with suppress(ScenarioError):  # as in `division_of`: hospitals named after sites get these
+    with suppress(
+        ScenarioError
+    ):  # as in `division_of`: a hospital named after a site gets that site
         own = dict(zip(dataset.site_names, hospitals_of(dataset.site_names, 1), strict=True))
         names = own if set(own.values()) == set(names.values()) else names
     return DataCheck(dataset, dictionary_of(dataset, tables, spec), names)
@@ -74,7 +77,7 @@ def check_of_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
 
     Raises:
         DataError: It cannot be read.
-        ScenarioError: An override is faulty.
+        ScenarioError: An override is invalid.
     """
     path = Path(name)
     if suffix_of(path) in UNREAD_SUFFIXES:
@@ -101,14 +104,12 @@ def check_of_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
 def check_of_table(
     table: "Table", name: str, given: TableSpec, fractions: Fractions, source: str
 ) -> tuple[DataCheck, TableSpec]:
-    """Describe a table of which little is known, and return what is proposed of its columns.
+    """Describe a table with few known column rules, and return the proposed rules.
 
     Args:
-        table: The table.
-        name: What the data set is called.
-        given: What is known of its columns.
-        fractions: How much of the data goes where.
-        source: What the scenario calls its file.
+        name: The name of the data set.
+        given: The known column rules.
+        source: The file name to put into the scenario.
     """
     from tclearn.fl.cohort.proposal import proposed  # Arrow loads here
 
@@ -128,7 +129,7 @@ def check_of_table(
 
 
 def _said(spec: TableSpec) -> dict[str, Any]:
-    """Return what a scenario says of columns, as far as there is something to say."""
+    """Return the column rules as scenario keys, omitting empty ones."""
     label: Any = spec.label
     if spec.positive:
         label = {"column": label, "positive": spec.positive, "negative": spec.negative}
@@ -154,14 +155,14 @@ def _said(spec: TableSpec) -> dict[str, Any]:
 
 
 def _short(value: Any) -> Any:
-    """Return a value as YAML has it, without what is empty."""
+    """Return a value in its YAML form, without empty entries."""
     if isinstance(value, Mapping):
         return {key: short for key, each in value.items() if (short := _short(each))}
     return list(value) if isinstance(value, tuple) else value
 
 
 def _scenario(name: str, hospital_count: int | None, data: Mapping[str, Any]) -> str:
-    """Return a scenario that learns from some data; empty if there are no patients for one."""
+    """Return a scenario that trains on the data; empty if there are too few patients."""
     if hospital_count == 0:
         return ""
     plain = re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-")

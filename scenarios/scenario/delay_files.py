@@ -35,7 +35,7 @@ def read_delays(path: Path) -> tuple[int, ...]:
     """Return the delays of a file in microseconds; empty lines and ``#`` comments are skipped.
 
     Raises:
-        ScenarioError: The file cannot be read, or a line holds no delay.
+        ScenarioError: The file cannot be read, or a line contains no delay.
     """
     lines = list(_lines(read_file(path, str(path), DELAYS_SIZE_MAX)))
     head = list(takewhile(lambda line: not _is_data(line.text), lines))
@@ -63,7 +63,7 @@ def read_delays(path: Path) -> tuple[int, ...]:
 
 
 class _Layout(NamedTuple):
-    """What the heading says about the lines below it."""
+    """The layout of the data lines, as the heading defines it."""
 
     names: Sequence[str] = ()
     separator: str = ";"
@@ -77,7 +77,7 @@ class _Layout(NamedTuple):
         return found[0] if len(found) == 1 else None
 
     def cell(self, text: str) -> str:
-        """Return the cell of a line that holds the delay."""
+        """Return the cell of a line that contains the delay."""
         if self.column is None:
             raise ScenarioError(
                 f"expected one column named delay, found {shown(', '.join(self.names))}"

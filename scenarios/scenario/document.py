@@ -26,13 +26,13 @@ from .withdrawals import without_ids
 from .yaml_places import DEPTH_MAX, Tree, dotted, read_yaml
 
 DOCUMENT_SIZE_MAX: Final = 4 * 2**20
-"""The largest file of keys and values, in bytes."""
+"""The largest YAML file, in bytes."""
 
 ERRORS_MAX: Final = 10
-"""The most faults that are reported at once."""
+"""The most errors that are reported at once."""
 
 AS_IT_IS: Final = frozenset({"arguments", "description"})
-"""The keys of text that is compared with nothing: it is for a user's code, or for people."""
+"""Keys whose text is not normalised, because it is meant for user code or for readers."""
 
 OVERRIDES_MAX: Final = 1000
 """The most overrides of one file."""
@@ -43,7 +43,7 @@ class Document:
     """The values of a file and where each of them was written."""
 
     file: str
-    """How the file is called in a message."""
+    """The name of the file in messages."""
 
     tree: dict[str, Tree] = field(default_factory=dict)
     """The values."""
@@ -52,11 +52,10 @@ class Document:
     """The line of each key and list entry, from 1."""
 
     overrides: dict[YamlPath, str] = field(default_factory=dict)
-    """What was set on the command line: ``--set a.b=v`` by the path of b."""
+    """The overrides, such as ``--set a.b=v``, by the path of their value."""
 
     replaced: "dict[str, Tree | None]" = field(default_factory=dict)
-    """What the file says under its first keys where the command line says something else; None
-    where it says nothing."""
+    """The file's own value of each top-level key that is overridden; None if it has none."""
 
     text: str = ""
     """The file as its author wrote it."""
@@ -73,7 +72,7 @@ class Document:
             raise ScenarioError(f"{self.place(error.args[0])}: {error}") from None
 
     def place(self, path: YamlPath) -> str:
-        """Say where a value, or what is nearest above it, was written."""
+        """Return the line or override that set a value, or else its nearest ancestor."""
         for end in range(len(path), -1, -1):
             if path[:end] in self.overrides:
                 return self.overrides[path[:end]]
@@ -82,17 +81,17 @@ class Document:
         return self.file
 
     def line(self, path: YamlPath) -> int:
-        """Return the line for sorting; what was set on the command line stands first."""
+        """Return the line for sorting; overrides come first."""
         place, _, line = self.place(path).rpartition(":")
         return int(line) if place == self.file else 0
 
     def set_on_command_line(self, path: YamlPath) -> bool:
-        """Whether a value is an override's, or stands in one."""
+        """Whether an override set this value or one of its ancestors."""
         return self.place(path).startswith("--set ")
 
 
 def exists(path: Path) -> bool:
-    """Whether there is such a file; there is none with a name that is too long, for example."""
+    """Whether the path exists; False on errors such as an overlong name."""
     try:
         return path.exists()
     except OSError:
@@ -100,7 +99,7 @@ def exists(path: Path) -> bool:
 
 
 def is_file(path: Path) -> bool:
-    """Whether there is such a file, and no folder, pipe or device."""
+    """Whether the path is a regular file, not a folder, pipe or device."""
     try:
         return path.is_file()
     except OSError:
@@ -108,7 +107,7 @@ def is_file(path: Path) -> bool:
 
 
 def read_bytes(path: Path, name: str, size_max: int) -> bytes:
-    """Return what is in a file.
+    """Return the content of a file.
 
     Raises:
         ScenarioError: It cannot be read, or is larger than ``size_max`` bytes.
@@ -129,7 +128,7 @@ def read_file(path: Path, name: str, size_max: int = DOCUMENT_SIZE_MAX) -> str:
     """Return the text of a file.
 
     Raises:
-        ScenarioError: It cannot be read, is too large, or no text.
+        ScenarioError: It cannot be read, is too large, or is not text.
     """
     data = read_bytes(path, name, size_max)
     is_utf16 = data.startswith((BOM_UTF16_LE, BOM_UTF16_BE))  # as PowerShell and Notepad write
@@ -144,7 +143,7 @@ def read_document(text: str, name: str, what: str, folder: Path = Path()) -> Doc
     """Parse YAML. Messages call the text `name`, and expect `what` as its first key.
 
     Raises:
-        ScenarioError: It is no YAML, or no keys and values.
+        ScenarioError: The text is not YAML, or not a mapping.
     """
     document = Document(name, text=text, folder=folder)
     tree = read_yaml(text, lambda line: f"{name}:{line}", document.lines)
@@ -169,17 +168,16 @@ def override(
     example: str,
     has_dots: Callable[[YamlPath], bool] = _no_dots,
 ) -> None:
-    """Set values from the command line; what is missing above them is made from the defaults.
+    """Apply command-line overrides; missing parent sections are created from the defaults.
 
     Args:
-        document: Where they are set.
-        given: Settings such as ``protocol.rule=majority``, the value in YAML.
+        given: Settings such as ``protocol.rule=majority``, with the value in YAML.
         grammar: The JSON Schema, which knows the defaults.
-        example: A setting for messages.
-        has_dots: Whether the keys of the mapping at a path are paths themselves: of a sweep.
+        example: A sample setting for error messages.
+        has_dots: Whether the keys of the mapping at a path are dotted paths, as in a sweep.
 
     Raises:
-        ScenarioError: A setting is none, or there is nothing like it to set.
+        ScenarioError: A setting is malformed, or its path cannot be set.
     """
     if len(given) > OVERRIDES_MAX:
         raise ScenarioError(f"--set: expected at most {OVERRIDES_MAX}, found {len(given)}")
@@ -208,13 +206,13 @@ def put(
     """Set one value at a dotted path, like `override`; messages name `place` as its origin.
 
     Raises:
-        ScenarioError: There is nothing like it to set.
+        ScenarioError: The path cannot be set.
     """
     _Setter(document, grammar, has_dots, place).set(key, value)
 
 
 class _Setter:
-    """Goes down a document to where one value is set."""
+    """Walks down a document to set one value."""
 
     def __init__(
         self,
@@ -251,7 +249,7 @@ class _Setter:
         self._document.overrides[path] = self._place
 
     def _first(self, container: Tree, path: YamlPath, rest: list[str]) -> tuple[str, list[str]]:
-        """Return the next step, and what is left: of dotted keys, the longest that is there."""
+        """Return the next step and the rest; among dotted keys the longest existing one wins."""
         if isinstance(container, dict) and self._has_dots(path):
             for end in range(len(rest), 0, -1):
                 if ".".join(rest[:end]) in container:
@@ -290,15 +288,14 @@ class _Setter:
 
 
 def anchor(document: Document, files: Mapping[YamlPath, tuple[str, ...]], folder: Path) -> None:
-    """Make the paths of files absolute, and give all other text its one form.
+    """Make the paths of files absolute, and normalise all other text.
 
     Args:
-        document: Where they stand.
-        files: The fields that may be the path of a file, each with how such a path ends.
-        folder: What paths in the file are relative to; overrides are to the working directory.
+        files: The fields that may contain the path of a file, each with its suffixes.
+        folder: The base of paths in the file; paths in overrides use the working directory.
 
     Raises:
-        ScenarioError: A folder above a file has a name that cannot be written down.
+        ScenarioError: The name of a parent folder is not printable text.
     """
     for pattern, suffixes in files.items():
         for path in matches(document.tree, pattern):
@@ -319,7 +316,7 @@ def anchor(document: Document, files: Mapping[YamlPath, tuple[str, ...]], folder
 
 
 def _located(folder: Path, value: str) -> Path:
-    """Return where a file is: `~` is a home, and `é` in a name may be stored as two characters."""
+    """Resolve a path: expand `~`, and match names that store `é` as two characters."""
     path = (folder / (Path(value).expanduser() if value.startswith("~/") else value)).absolute()
     if value.isascii() or exists(path):
         return path
@@ -334,7 +331,7 @@ def _located(folder: Path, value: str) -> Path:
 
 
 def _formed(key: object, value: Tree) -> Tree:
-    """Return a value in which text has its one form, but for paths and `AS_IT_IS`."""
+    """Normalise the text in a value, except paths and the keys in `AS_IT_IS`."""
     if key in AS_IT_IS:
         return value
     if isinstance(value, dict):
@@ -377,14 +374,14 @@ def matches(tree: Any, pattern: YamlPath) -> Iterator[YamlPath]:
 
 
 def at(tree: Any, path: YamlPath) -> Any:
-    """Return what stands at a path."""
+    """Return the value at a path."""
     for step in path:
         tree = tree[step]
     return tree
 
 
 def report(document: Document, error: ValidationError, grammar: Grammar) -> str:
-    """Word the errors of a document, the first lines first."""
+    """Format the errors of a document, in the order of their lines."""
     found = sorted(sentences(error, grammar), key=lambda item: document.line(item[0]))
     lines = [
         f"{document.place(path)}: {dotted(path)}: {sentence}"
@@ -396,7 +393,7 @@ def report(document: Document, error: ValidationError, grammar: Grammar) -> str:
 
 
 def without_none(value: Any) -> Any:
-    """Leave out what is absent."""
+    """Remove None values recursively."""
     if isinstance(value, dict):
         return {key: without_none(item) for key, item in value.items() if item is not None}
     if isinstance(value, list):
@@ -405,7 +402,7 @@ def without_none(value: Any) -> Any:
 
 
 def canonical(value: Any) -> Any:
-    """Replace floats by the shortest decimal that reads as them; no float enters a digest."""
+    """Replace floats by their shortest round-trip decimal; no float enters a digest."""
     if isinstance(value, dict):
         return {key: canonical(item) for key, item in value.items()}
     if isinstance(value, (list, tuple)):

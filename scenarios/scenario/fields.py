@@ -1,6 +1,6 @@
 """The strict base model and the field types of scenario sections.
 
-Nothing is converted by surprise: ``"5"`` is not 5 and ``true`` is not 1. Quantities with units are
+There are no implicit conversions: ``"5"`` is not 5 and ``true`` is not 1. Quantities with units are
 integers of their smallest unit in Python and text such as ``50 ms`` in YAML.
 """
 
@@ -33,25 +33,25 @@ LINE_MAX: Final = 200
 """The most characters in a line of text."""
 
 PART_MAX_PPM: Final = 900_000
-"""The largest part of the rows that validates only; `fl.cohort` trains on the others."""
+"""The largest fraction of rows in a validation set; `fl.cohort` trains on the rest."""
 
 PATH_MAX: Final = 4096
 """The most characters in the path of a file."""
 
 NAME_PATTERN: Final = r"^[a-z][a-z0-9-]{0,63}$"
-"""What a name looks like: of a hospital, a scenario or a cost profile."""
+"""The pattern of the name of a hospital, a scenario or a cost profile."""
 
 SHA256_PATTERN: Final = r"^[0-9a-f]{64}$"
-"""What a SHA-256 looks like."""
+"""The pattern of a SHA-256."""
 
 _TYPOGRAPHIC: Final = re.compile(r"[\u00a0\u2009\u202f\u3000\u200c\u200d]")
 """Spaces and joiners that belong to ordinary text, although Python does not call them printable."""
 
 NEVER: Final = "never"
-"""What is written for a partition that does not heal."""
+"""The keyword for a partition that does not heal."""
 
 UNLIMITED: Final = "unlimited"
-"""What is written for a bandwidth that delays nothing."""
+"""The keyword for a bandwidth without a limit."""
 
 
 class Section(BaseModel):
@@ -63,18 +63,18 @@ class Section(BaseModel):
         strict=True,
         allow_inf_nan=False,
         serialize_by_alias=True,
-        validate_default=True,  # defaults stand in the models as they would in a file
+        validate_default=True,  # defaults are written as they would be in a file
         use_attribute_docstrings=True,
     )
 
 
 def given(value: Any) -> Any:
-    """Mark a default that is given in the form it has in a file: ``5 s``."""
+    """Mark a default that is written as in a file, such as ``5 s``."""
     return value
 
 
 def refusal(sentence: str) -> PydanticCustomError:
-    """Return an error that is reported as it is worded; raise it in a validator."""
+    """Return an error whose text is reported unchanged; raise it in a validator."""
     return PydanticCustomError("sentence", "{sentence}", {"sentence": sentence})
 
 
@@ -137,7 +137,7 @@ def _a_part(fraction_ppm: int) -> int:
 
 
 def _or_word(word: str) -> BeforeValidator:
-    """Read one word as None; put it after (outside) the type that reads all else."""
+    """Read one keyword as None; put it after (outside) the type that reads other values."""
     return BeforeValidator(lambda value: None if value == word else value)
 
 

@@ -103,7 +103,7 @@ class ModuleModel(Section):
 
 
 def _with_own(said: object) -> object:
-    """Where the kind of a model stands, a user's file may."""
+    """Accept a user's file instead of the kind of a model."""
     meant = reference(str(said.get("kind", ""))) if isinstance(said, Mapping) else None
     if meant is None or not isinstance(said, Mapping):
         return said

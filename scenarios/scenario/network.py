@@ -28,10 +28,10 @@ DELAYS_MAX: Final = 100_000
 """The most measured delays of an empirical latency."""
 
 GRAPH_SUFFIXES: Final = (".graphml", ".gml")
-"""How the path of a graph ends."""
+"""The suffixes of graph files."""
 
 DELAYS_SUFFIXES: Final = (".csv", ".txt")
-"""How the path of measured delays ends."""
+"""The suffixes of files of measured delays."""
 
 DEGREE_MAX: Final = 64
 """The largest degree of a random regular graph."""
@@ -134,7 +134,7 @@ class LinkSection(Section):
 
 
 def _form_of_link(value: object) -> str:
-    """Tell a link from a latency; no key can be called like these tags."""
+    """Distinguish a link from a latency; the tags cannot collide with a key."""
     if isinstance(value, Mapping) and "distribution" not in value:
         return "(link)" if value.keys() & {"latency", "loss", "bandwidth"} else "(latency)"
     return "(link)" if isinstance(value, LinkSection) else "(latency)"
@@ -155,7 +155,7 @@ class Edge(NamedTuple):
 
     @property
     def link(self) -> LinkSection:
-        """What the link has of its own."""
+        """The link's own properties."""
         if isinstance(self.own, LinkSection):
             return self.own
         return LinkSection.model_construct(
@@ -220,7 +220,7 @@ class RegionsSection(Section):
     """The standard deviation of a delay as a fraction of its mean; above zero it is lognormal."""
 
     def __hash__(self) -> int:
-        # A dict has none of its own, and graphs are kept by the network section they belong to.
+        # A dict is unhashable, and graphs are cached by their network section.
         return hash((self.preset, frozenset(self.places.items()), self.jitter_ppm))
 
 
@@ -268,7 +268,7 @@ class NetworkSection(Section):
 
     @property
     def loses(self) -> bool:
-        """Whether a message can be lost on a link for good."""
+        """Whether a message can be lost permanently on a link."""
         before = self.before_gst
         lossy = self.loss_ppm or (before is not None and before.loss_ppm)
         own = () if isinstance(self.graph, str) else self.graph

@@ -46,7 +46,7 @@ def breaks_in_network(network: NetworkSection, hospitals: Sequence[str]) -> Iter
 
 
 def _breaks_in_delivery(network: NetworkSection) -> Iterator[Break]:
-    """Check what is lost, when, and in which order the rest arrives."""
+    """Check the keys for loss, stabilisation time and message order."""
     if network.retransmit_us == 0:
         yield ("network", "retransmit"), "expected more than zero, or never"
     if network.order == "fifo" and network.reordering_ppm:
@@ -72,7 +72,7 @@ def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Ite
 
 
 def breaks_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator[Break]:
-    """Check that edges join hospitals that exist, each pair once, and reach them all."""
+    """Check that edges join known hospitals, each pair once, and connect them all."""
     path: Path = ("network", "graph")
     known = frozenset(hospitals)
     neighbours: dict[str, set[str]] = {hospital: set() for hospital in hospitals}

@@ -46,8 +46,9 @@ _PARTS: Final = {
     ".graphml": (re.compile("<"), 400_000, "tags"),
     ".gml": (re.compile(r"[^\s\[\]]+"), 1_000_000, "words"),
 }
-"""What a graph consists of, and how many there may be: the most links, each with its latency.
-Parsers take a thousand bytes for one."""
+"""The limit on each kind of element, derived from the most links with a latency each. Parsers need
+about a thousand bytes per element.
+"""
 
 _GRAPH: Final = re.compile(r"<(?:\w+:)?graph[\s>]")
 """The beginning of a graph in GraphML."""
@@ -60,7 +61,7 @@ _ATTRIBUTES: Final = {
     "jitter": "jitter",
     "bandwidth": "bandwidth",
 }
-"""The attributes of an edge that are read, by their names as `fl.text.folded` gives them."""
+"""The supported attributes of an edge, by their `fl.text.folded` names."""
 
 _HOST_BANDWIDTHS: Final = ("host_bandwidth_up", "host_bandwidth_down")
 """Attributes of a node in the graphs of the Shadow simulator."""
@@ -69,14 +70,14 @@ _HOST_BANDWIDTHS: Final = ("host_bandwidth_up", "host_bandwidth_down")
 def read_graph(path: Path, hospitals: Sequence[str]) -> tuple[Edge, ...]:
     """Read the links of the hospitals from a GraphML or GML file.
 
-    A node is a hospital by its attribute ``name``, or else by its id (GraphML) or label (GML). An
-    edge may have a ``latency`` (a number of ms, or text such as ``50 ms``), a ``jitter`` (its
+    A node names its hospital by its attribute ``name``, or else by its id (GraphML) or label (GML).
+    An edge may have a ``latency`` (a number of ms, or text such as ``50 ms``), a ``jitter`` (its
     standard deviation, which makes it lognormal), a ``loss`` and a ``bandwidth``; in GraphML, the
-    default of such a key stands for every edge without a value. A name may carry its unit, as in
+    default of such a key applies to every edge without a value. A name may carry its unit, as in
     ``delay (s)``. Self-loops are skipped: a hospital sends nothing to itself.
 
     Raises:
-        ScenarioError: The file is no such graph.
+        ScenarioError: The file is not such a graph.
     """
     graph = _parse(path)
     if graph.is_directed() or graph.is_multigraph():
@@ -102,7 +103,7 @@ def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[Yaml
     """Read every file that a network names.
 
     Returns:
-        The YAML path by which the first faulty one is named, and what is wrong with it, or None.
+        The YAML path and the error of the first invalid file, or None.
     """
     graph = network.graph
     here: YamlPath = ("network", "graph")
@@ -140,7 +141,9 @@ def _parse(path: Path) -> "nx.Graph[Any]":
     if sum(1 for _ in islice(part.finditer(text), count_max + 1)) > count_max:
         raise ScenarioError(f"{path}: expected at most {count_max} {name}, found more")
     if suffix == ".graphml" and len(_GRAPH.findall(text)) > 1:
-        raise ScenarioError(f"{path}: expected one graph, found several")  # the rest would be lost
+        raise ScenarioError(
+            f"{path}: expected one graph, found several"
+        )  # further graphs would be ignored
     try:
         if suffix == ".gml":
             parsed: nx.Graph[Any] = nx.parse_gml(text, label=None)  # type: ignore[call-overload]  # stub
@@ -202,10 +205,10 @@ def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict
 
 
 def _known(attributes: Mapping[str, Any], place: str) -> dict[str, tuple[str, str]]:
-    """Return value and unit of the attributes that are read.
+    """Return the value and unit of each supported attribute.
 
     Raises:
-        ScenarioError: A name seems misspelled, or two names mean the same.
+        ScenarioError: A name seems misspelled, or two names are synonyms.
     """
     found: dict[str, tuple[str, str]] = {}
     for key, value in attributes.items():
@@ -267,5 +270,6 @@ FILE_SUFFIXES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
     ("network", "latency", "file"): DELAYS_SUFFIXES,
     ("network", "before_gst", "latency", "file"): DELAYS_SUFFIXES,
 }
-"""The fields of a network that may be the path of a file, each with how such a path ends; ``*`` is
-any entry of a list."""
+"""The fields of a network that may contain the path of a file, each with its suffixes; ``*`` is any
+entry of a list.
+"""

@@ -15,13 +15,13 @@ from .sections import ProtocolSection, QuorumSetSection
 NOTICES_MAX: Final = 10_000
 """The most notices."""
 ANSWER_SUFFIXES: Final = (".csv", ".tsv", ".txt")
-"""How the name of an answer file ends."""
+"""The suffixes of answer files."""
 REASON_MAX: Final = 200
 """The longest reason, in characters."""
 
 
 _CHANGING: Final = ("majority", "two-thirds", "quorum-sets")
-"""The rules that say whom the members trust after a change."""
+"""The rules that define quorum sets after a change of members."""
 
 
 class NoticeSection(Section):
@@ -137,11 +137,11 @@ Notice: TypeAlias = Annotated[
     Field(discriminator="kind"),
 ]
 QuorumSets: TypeAlias = Mapping[NodeId, QuorumSet]
-"""Whom each member trusts."""
+"""The quorum set of each member."""
 
 
 def founders_of(hospitals: Sequence[NodeId], notices: Iterable[Notice]) -> tuple[NodeId, ...]:
-    """The hospitals that are members from the start: not those that first of all join."""
+    """The founding members: all hospitals except those whose first notice is to join."""
     first: dict[NodeId, Notice] = {}
     for notice in sorted(notices, key=lambda each: each.from_round):
         if isinstance(notice, Join | Leave):
@@ -152,7 +152,7 @@ def founders_of(hospitals: Sequence[NodeId], notices: Iterable[Notice]) -> tuple
 def breaks_in_notices(
     notices: Sequence[Notice], hospitals: Sequence[NodeId], rounds: int, protocol: ProtocolSection
 ) -> Iterator[Break]:
-    """Check that notices name hospitals and rounds that exist, and quorum sets with their rule."""
+    """Check that notices name existing hospitals and rounds, and fit the quorum rule."""
     known = frozenset(hospitals)
     if hospitals and not founders_of(hospitals, notices):
         yield ("notices",), "every hospital joins later; at least one must be a founding member"
@@ -189,7 +189,7 @@ def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -
 def _breaks_in_loss(
     path: Path, notice: Replace, notices: Sequence[Notice], protocol: ProtocolSection
 ) -> Iterator[Break]:
-    """Which key is lost has to be plain: the first, of a hospital that has been there all along."""
+    """The lost key must be unambiguous: the first key of a member that never changed."""
     name = notice.hospital
     if name == protocol.authority:
         yield (*path, "hospital"), f"'{name}' is the authority and must keep its key"

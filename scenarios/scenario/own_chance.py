@@ -64,14 +64,14 @@ _REFUSED: Final[Mapping[str, Set[str]]] = {
     "time": {"time", "time_ns", "monotonic", "monotonic_ns"},
     "uuid": {"uuid1", "uuid4"},
 }
-"""By module, what gives another result each time."""
+"""The nondeterministic functions of each module."""
 
 _SEEDED: Final = frozenset({("random", "Random"), ("numpy.random", "default_rng")})
-"""What repeats itself if it is given a seed."""
+"""Generators that are deterministic if they are given a seed."""
 
 
 class ChanceError(Exception):
-    """A user's code asked for what no replay could repeat."""
+    """User code called a function that a replay could not repeat."""
 
 
 class _Repeatable(ModuleType):
@@ -92,7 +92,7 @@ class _Repeatable(ModuleType):
 
 
 def repeatable_builtins() -> dict[str, Any]:
-    """The built-in names of a file whose imports are looked at."""
+    """The built-in names for a user's file, with an `__import__` that guards these modules."""
 
     def imported(name: str, *how: Any, **more: Any) -> Any:
         return _repeatable(builtins.__import__(name, *how, **more))

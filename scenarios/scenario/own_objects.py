@@ -15,10 +15,10 @@ from ..errors import ScenarioError
 from .own_names import SUFFIX
 
 FILES_MAX: Final = 10_000
-"""Files with texts of one name."""
+"""The most saved source files with one name."""
 
 Settings: TypeAlias = Sequence[str] | Mapping[str, object]
-"""What ``--set`` takes, or values by their paths."""
+"""Settings as ``--set`` takes them, or values by their paths."""
 
 
 def as_typed(settings: Settings, beside: str | Path) -> tuple[str, ...]:
@@ -39,26 +39,26 @@ def as_text(scenario: Mapping[str, object], beside: str | Path) -> str:
     """Convert keys and values to YAML. Source code is saved as `beside`.py.
 
     Raises:
-        ScenarioError: A file has no such value.
+        ScenarioError: A value cannot be written in a scenario file.
     """
     return _Written(Path(beside)).text(scenario, "the scenario")
 
 
 class _Written:
-    """Names what can be named, and writes down texts of files."""
+    """Converts objects to references, and saves source text to files."""
 
     def __init__(self, beside: Path) -> None:
         self._beside = beside
 
     def text(self, value: object, where: str) -> str:
-        """Return a value in YAML, of which JSON is a part."""
+        """Return a value as JSON, which is also valid YAML."""
         try:
             return json.dumps(self.plain(value), ensure_ascii=False)
         except (TypeError, ValueError) as error:
             raise ScenarioError(f"{where}: {error}") from None
 
     def plain(self, value: Any) -> Any:
-        """Return a value as a scenario file has it."""
+        """Return a value in the form of a scenario file."""
         match value:
             case Mapping():
                 return {str(key): self.plain(each) for key, each in value.items()}
@@ -74,7 +74,7 @@ class _Written:
                 return _checked(getattr(value, "__file__", None), f"the module {value.__name__}")
             case type() | FunctionType():
                 return _place_of(value)
-            case _ if hasattr(value, "tolist"):  # of numpy and pandas
+            case _ if hasattr(value, "tolist"):  # scalars and arrays of numpy and pandas
                 return self.plain(value.tolist())
             case _:
                 return value
@@ -97,7 +97,7 @@ def _place_of(made: Any) -> str:
     name = made.__qualname__
     try:
         file = inspect.getsourcefile(made)
-    except TypeError:  # it was made where there is no file
+    except TypeError:  # it was not defined in a file
         file = None
     if not name.isidentifier():
         raise ScenarioError(f"{name}: expected a class or function at the top of a file")

@@ -15,25 +15,25 @@ _READ: Final[ContextVar[dict[str, bytes] | None]] = ContextVar("tclearn-code-rea
 
 
 def code_is_allowed() -> bool:
-    """Whether somebody has said so."""
+    """Whether the permission has been granted."""
     return _ALLOWED.get()
 
 
 def code_read() -> dict[str, bytes]:
-    """The users' files that were read since it was said, by path; where nobody did, none."""
+    """The users' files read since the permission was granted, by path; empty without it."""
     found = _READ.get()
     return {} if found is None else found
 
 
 def allow_code(allowed: bool, read: Mapping[str, bytes] = MappingProxyType({})) -> None:
-    """Say it for good, in a process that works for another and has the files from there."""
+    """Grant the permission permanently, in a worker that received the files from its parent."""
     _ALLOWED.set(allowed)
     _READ.set(dict(read))
 
 
 @contextmanager
 def code_allowed(allowed: bool) -> Iterator[None]:
-    """Say it for a while."""
+    """Grant the permission within a context."""
     tokens = _ALLOWED.set(allowed), _READ.set({})
     try:
         yield

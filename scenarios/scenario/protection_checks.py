@@ -20,7 +20,7 @@ def breaks_in_protection(
     asks: bool,
     stops: bool,
 ) -> Iterator[Break]:
-    """Check that what is to be hidden can be, and that its sum is of several updates."""
+    """Check that secure aggregation is possible, and that each sum has several updates."""
     if protection is None:
         return
     yield from _breaks_in_trust(protection)
@@ -93,7 +93,7 @@ def breaks_in_defences(
 
 
 def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:
-    """Check that the rest of the section gives what a level of trust promises."""
+    """Check that the section provides what its level of trust promises."""
     trust, mode = protection.trust, protection.aggregation
     if trust != "A" and protection.transport == "none":
         found = "an eavesdropper can read them with transport 'none'; use 'hybrid'"
@@ -108,7 +108,7 @@ def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:
 
 
 def _breaks_in_keys(protection: ProtectionSection, hospitals: Sequence[str]) -> Iterator[Break]:
-    """Check who has the keys that open encrypted sums."""
+    """Check the holders of the keys that decrypt sums."""
     mode, openers, holder = protection.aggregation, protection.openers, protection.holder
     if openers is not None and mode != "he-threshold":
         yield ("protection", "openers"), f"requires 'he-threshold', found '{mode}'"

@@ -23,16 +23,16 @@ _DISTRIBUTIONS: Final = ("networkx", "numpy", "scipy", "simpy")
 
 @dataclass(frozen=True, slots=True)
 class Provenance:
-    """What made a run."""
+    """The environment and sources that produced a run."""
 
     environment: Mapping[str, str]
     """Versions and kernels by name: see `environment`."""
     sources: Digest
-    """Of tclearn: see `sources`."""
+    """The digest of tclearn's sources: see `sources`."""
 
 
 def provenance() -> Provenance:
-    """What makes runs in this process."""
+    """The provenance of runs in this process."""
     return Provenance(environment(), sources())
 
 

@@ -32,9 +32,9 @@ def declared_quorum_sets(
 def quorum_sets_of(
     sections: Mapping[str, QuorumSetSection], hospitals: Iterable[NodeId]
 ) -> dict[NodeId, QuorumSet]:
-    """The quorum set of each hospital: its own, or the one that stands under ``default``.
+    """The quorum set of each hospital: its own, or the one under ``default``.
 
-    A hospital for which there is neither has none.
+    A hospital with neither is omitted.
     """
     declared = {owner: _quorum_set(each) for owner, each in sections.items()}
     chosen = {each: each if each in declared else DEFAULT for each in hospitals}

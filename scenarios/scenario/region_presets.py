@@ -13,12 +13,12 @@ from typing import Final
 from ruamel.yaml import YAML
 
 PRESETS: Final = Path(__file__).parent / "regions"
-"""Where the tables are."""
+"""The folder of the tables."""
 
 
 @dataclass(frozen=True, slots=True)
 class RegionPreset:
-    """Some regions and what lies between them."""
+    """Named regions and the delays between them."""
 
     regions: tuple[str, ...]
     """Their names, in the order in which hospitals are spread over them."""
@@ -42,9 +42,9 @@ def region_preset(name: str) -> RegionPreset:
 def regions_of(
     preset: RegionPreset, places: Mapping[str, str], hospitals: Sequence[str]
 ) -> dict[str, str]:
-    """Return the region of each hospital: as placed, or else region after region in turn.
+    """Return the region of each hospital: as placed, or else assigned round-robin.
 
-    A hospital that is placed does not move the others.
+    Placing one hospital does not move the others.
     """
     count = len(preset.regions)
     return {

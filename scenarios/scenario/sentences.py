@@ -1,7 +1,8 @@
-"""The errors of the schema as sentences for the author of a scenario file.
+"""Turns pydantic's validation errors into messages for the author of a scenario file.
 
-pydantic says where in its models something failed; here that becomes a YAML path, what was expected
-and found, and a suggestion where a name is close. The grammar is the JSON Schema of the models.
+pydantic reports a location in its models. This module converts it into a YAML path, the expected
+and the found value, and a suggestion if a name is close. The grammar is the JSON Schema of the
+models.
 """
 
 import re
@@ -20,7 +21,7 @@ Grammar: TypeAlias = Mapping[str, Any]
 
 
 _MAPPING: Final = frozenset({"properties", "additionalProperties"})
-"""The keywords of a JSON Schema that are those of a mapping."""
+"""The JSON Schema keywords that mark a mapping."""
 
 
 def sentences(error: ValidationError, grammar: Grammar) -> Iterator[Break]:
@@ -29,7 +30,7 @@ def sentences(error: ValidationError, grammar: Grammar) -> Iterator[Break]:
         path, schemas = _follow(details["loc"], grammar)
         kind = details["type"]
         if kind == "too_short" and len(details["input"]) >= details["ctx"]["min_length"]:
-            continue  # pydantic counts no faulty entries, which have a sentence each
+            continue  # pydantic does not count invalid entries, which get their own message
         if kind == "extra_forbidden":
             yield path, _unknown_key(str(path[-1]), _known_keys(path, details["loc"], grammar))
         elif kind == "missing":
@@ -64,7 +65,7 @@ def _missing(schemas: list[Grammar]) -> str:
 
 
 def _wrong_tag(path: Path, details: ErrorDetails, schemas: list[Grammar]) -> Break:
-    """Word the error of a key that says which kind of section this is."""
+    """Describe an error in the key that selects the kind of a section."""
     key = details["ctx"]["discriminator"].strip("'")
     known = [
         tag
@@ -79,7 +80,7 @@ def _wrong_tag(path: Path, details: ErrorDetails, schemas: list[Grammar]) -> Bre
 
 
 def _one_of(known: list[str]) -> str:
-    """The names that may stand somewhere; `own` stands for a user's file."""
+    """List the allowed names; `own` means a user's file."""
     names = [each for each in known if each != "own"]
     found = names[0] if len(names) == 1 else f"one of {', '.join(names)}"
     return found if len(names) == len(known) else f"{found}, or a Python file of your own"
@@ -97,7 +98,7 @@ def _literal(details: ErrorDetails) -> str:
 
 
 def _expected(what: str) -> Callable[[ErrorDetails], str]:
-    """Word an error by what was expected; ``{…}`` stands for a limit in the error's context."""
+    """Describe an error by the expected value; ``{…}`` is a limit from the error's context."""
 
     def phrase(details: ErrorDetails) -> str:
         limits = {
@@ -110,7 +111,7 @@ def _expected(what: str) -> Callable[[ErrorDetails], str]:
 
 
 def _length(bound: str, limit: str) -> Callable[[ErrorDetails], str]:
-    """Word the error of a text or a list that is too long or too short."""
+    """Describe a text or a list that is too long or too short."""
 
     def phrase(details: ErrorDetails) -> str:
         found, count = details["input"], details["ctx"][limit]
@@ -155,7 +156,7 @@ def _follow(loc: Path, grammar: Grammar) -> tuple[Path, list[Grammar]]:
 
     Returns:
         The YAML path, without the steps by which pydantic names the member of a union, and the
-        schemas of what stands there.
+        schemas of the value there.
     """
     path: list[str | int] = []
     schemas = _alternatives(grammar, grammar)
@@ -169,7 +170,7 @@ def _follow(loc: Path, grammar: Grammar) -> tuple[Path, list[Grammar]]:
             if isinstance(step, str) and (
                 step.startswith("(") or not any(schema.keys() & _MAPPING for schema in schemas)
             ):
-                continue  # the tag of a union: in brackets, or its members are no mappings
+                continue  # the tag of a union: in brackets, or its members are not mappings
             path.append(step)
             chosen = [below for schema in schemas for below in _below(schema, step)]
         schemas = [found for schema in chosen for found in _alternatives(schema, grammar)]
@@ -177,7 +178,7 @@ def _follow(loc: Path, grammar: Grammar) -> tuple[Path, list[Grammar]]:
 
 
 def _alternatives(schema: Grammar | str, grammar: Grammar) -> list[Grammar]:
-    """Return a schema, or the one a reference names, and all that it refers to or chooses from."""
+    """Return a schema, or the target of a reference, with all its alternatives."""
     if isinstance(schema, str):
         schema = {"$ref": schema}
     found = [schema]

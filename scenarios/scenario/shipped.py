@@ -10,10 +10,10 @@ from typing import Final
 _PACKAGE: Final = Path(__file__).parents[1]
 
 SCENARIOS: Final = _PACKAGE / "scenario" / "library"
-"""Where the scenarios are."""
+"""The folder of the scenarios."""
 
 STUDIES: Final = _PACKAGE / "studies" / "library"
-"""Where the studies are."""
+"""The folder of the studies."""
 
 SCENARIO_SCHEMA: Final = _PACKAGE / "scenario" / "scenario.schema.json"
 """The JSON Schema of scenario files, as `scenario.load.json_schema` gives it."""
@@ -27,17 +27,17 @@ class LibraryEntry:
     """A scenario or a study that ships with tclearn."""
 
     name: str
-    """What it is loaded by."""
+    """Its name."""
 
     description: str
-    """What happens in it, in one line."""
+    """Its one-line description."""
 
     path: Path
     """Its file."""
 
 
 def entries(library: Path) -> Sequence[LibraryEntry]:
-    """Return what is in a library, by name."""
+    """Return the entries of a library, sorted by name."""
     found = []
     for path in sorted(library.glob("*.yaml"), key=lambda path: path.stem):
         line = re.search(r"^description: (.*)$", path.read_text("utf-8"), re.MULTILINE)
@@ -49,5 +49,5 @@ def entries(library: Path) -> Sequence[LibraryEntry]:
 
 
 def is_shipped(name: str, library: Path) -> bool:
-    """Whether a library has something of this name."""
+    """Whether a library has an entry of this name."""
     return any(path.stem == name for path in library.glob("*.yaml"))

@@ -25,21 +25,21 @@ _SIZES: Final = ("rounds", "hospitals")
 _SECTIONS: Final = ("faults", "notices", "withdraw")
 
 _ROUNDS: Final[int] = Scenario.model_fields["rounds"].default
-"""Of a file that does not say how many."""
+"""The default number of rounds."""
 
 _NAMED_MAX: Final = 3
-"""How many of the entries that are left out are named; the others are counted."""
+"""The most dropped entries that a warning names; the others are counted."""
 
 _Wrong: TypeAlias = Mapping[YamlPath, Collection[YamlPath]]
-"""What is wrong with each entry of a section, by paths in it."""
+"""The paths with errors in each entry of a section."""
 
 
 def fitted(document: Document, grammar: Grammar) -> Scenario:
     """Check a document, after resolving selectors and dropping what overrides have cut off.
 
     Raises:
-        ScenarioError: No hospital has a tag that is named.
-        ValidationError: Something else is wrong.
+        ScenarioError: A selector names a tag that no hospital has.
+        ValidationError: The scenario has another error.
     """
     if isinstance(single := document.tree.get("withdraw"), dict):
         document.tree["withdraw"] = [single]
@@ -84,7 +84,7 @@ def _size(key: str, value: "Tree | None") -> int:
 
 
 def _expect_less(document: Document) -> None:
-    """Expect nothing where the file expects that something goes wrong."""
+    """Expect any status where the file expects a violated or undecided invariant."""
     found = document.tree.get("expect")
     if isinstance(found, dict):
         document.tree["expect"] = {
@@ -102,7 +102,7 @@ def _name_hospitals(document: Document) -> None:
 
 
 def _as_in_file(document: Document) -> Document:
-    """The same document with the sizes that the file says."""
+    """The same document with the file's own rounds and hospitals."""
     if not _changed(document):
         return document
     tree = {key: value for key, value in document.tree.items() if key not in document.replaced}
@@ -113,7 +113,7 @@ def _as_in_file(document: Document) -> Document:
 def _beyond(
     document: Document, whole: Document, error: ValidationError, grammar: Grammar
 ) -> _Wrong:
-    """What is wrong since the command line has changed a size; nothing if more than that is."""
+    """The errors caused by an overridden size; empty if there are other errors too."""
     wrong = _by_entry(error, grammar)
     if (
         not _changed(document)
@@ -137,7 +137,7 @@ def _by_entry(error: ValidationError, grammar: Grammar) -> _Wrong:
 
 
 def _wrong_in_file(whole: Document, grammar: Grammar) -> _Wrong:
-    """Where the file contradicts itself."""
+    """The errors that the file has without overrides."""
     _name_hospitals(whole)
     try:
         Scenario.model_validate(whole.tree)
@@ -147,7 +147,7 @@ def _wrong_in_file(whole: Document, grammar: Grammar) -> _Wrong:
 
 
 def _shortened(document: Document, wrong: _Wrong) -> Iterator[YamlPath]:
-    """Let what only ends too late last to the end of the run; yield the others."""
+    """Let entries that only end too late last until the end of the run; yield the others."""
     for entry, paths in wrong.items():
         if paths == {("until_round",)}:
             del at(document.tree, entry)["until_round"]

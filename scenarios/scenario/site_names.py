@@ -12,13 +12,13 @@ from typing import Final
 from ..errors import ScenarioError
 
 NAME_MAX: Final = 64
-"""Characters of a hospital's name."""
+"""The most characters of a hospital's name."""
 
 _LETTERS: Final = str.maketrans(
     {"ß": "ss", "æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "ð": "d", "þ": "th"}
     | {"\u0131": "i"}  # without a dot, as in Turkish
 )
-"""Latin letters that are no letter with an accent."""
+"""Latin letters that do not decompose into a base letter and an accent."""
 
 
 def hospitals_of(sites: Sequence[str], wards: int) -> tuple[str, ...]:
@@ -47,7 +47,7 @@ def hospitals_of(sites: Sequence[str], wards: int) -> tuple[str, ...]:
 
 
 def hospital_name(site: str) -> str:
-    """Return a site in the letters of a hospital's name; empty if it has others."""
+    """Transliterate a site into a hospital's name; empty if that is not possible."""
     plain = unicodedata.normalize("NFKD", site.lower().translate(_LETTERS))
     plain = "".join(each for each in plain if not unicodedata.combining(each))
     if any(each.isalnum() and not each.isascii() for each in plain):

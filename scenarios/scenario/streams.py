@@ -16,7 +16,7 @@ _LABEL: Final = "tclearn/stream/v1"
 
 
 class _Words(ISeedSequence):
-    """Gives the words of a digest as they are: numpy's own mixing costs ten times the generator."""
+    """Returns the words of a digest unchanged; numpy's mixing costs ten times the generator."""
 
     def __init__(self, words: Digest) -> None:
         self._words = words

@@ -18,7 +18,7 @@ from .scenario import named
 from .yaml_places import Tree, dotted
 
 _SIGN: Final = "="
-"""What stands between a tag and its value; no hospital's name has it."""
+"""The separator between a tag and its value; no hospital's name contains it."""
 
 _SETS: Final[YamlPath] = ("protocol", "quorum_sets")
 
@@ -31,16 +31,16 @@ _SECTIONS: Final[tuple[YamlPath, ...]] = (
     ("review", "conflicts"),
     ("recall", "trust"),
 )
-"""Where hospitals may be named so."""
+"""The sections in which selectors may appear."""
 
 _ONE: Final = frozenset({"hospital", "victim"})
-"""The keys that name one hospital. Several stand in a list, or are keys themselves."""
+"""The keys that name one hospital. Several hospitals appear in a list, or as keys."""
 
 
 def name_tagged(document: Document) -> None:
-    """Put the names of hospitals in the place of tags, in faults and in quorum sets.
+    """Replace tags with the names of hospitals, in faults and in quorum sets.
 
-    A fault of one hospital becomes one for each that has the tag.
+    A fault of one hospital is repeated for each hospital with the tag.
 
     Raises:
         ScenarioError: No hospital has such a tag.
@@ -55,7 +55,7 @@ def name_tagged(document: Document) -> None:
 
 
 def _tagged(tags: Any) -> dict[str, list[str]]:
-    """The hospitals of each ``tag=value``; what is none is reported with all other faults."""
+    """The hospitals of each ``tag=value``; malformed tags are reported later."""
     return {
         f"{tag}{_SIGN}{value}": [each for each in names if isinstance(each, str)]
         for tag, values in (tags.items() if isinstance(tags, dict) else ())
@@ -65,14 +65,14 @@ def _tagged(tags: Any) -> dict[str, list[str]]:
 
 
 class _Tagged:
-    """Finds tags in the place of names."""
+    """Replaces tags with names."""
 
     def __init__(self, document: Document, known: Mapping[str, Sequence[str]]) -> None:
         self._document = document
         self._known = known
 
     def names(self, value: Any, path: YamlPath) -> Sequence[str] | None:
-        """The hospitals that a text names by a tag; None if it is none."""
+        """The hospitals that a tag selects; None if the text is not a tag."""
         if not isinstance(value, str) or _SIGN not in value:
             return None
         if value in self._known:
@@ -95,7 +95,7 @@ class _Tagged:
 
 
 def _repeated(document: Document, tagged: _Tagged, faults: list[Any]) -> list[Any]:
-    """Each fault as often as it has hospitals; every line stays with what stands in it."""
+    """Repeat each fault for each of its hospitals, keeping the line numbers."""
     found: list[Any] = []
     origins: list[int] = []
     for index, fault in enumerate(faults):
@@ -118,7 +118,7 @@ def _each(tagged: _Tagged, fault: Tree, index: int) -> Iterator[Tree]:
 
 
 def name_positions(document: Document) -> None:
-    """Put the names of hospitals in the place of their positions."""
+    """Replace positions with the names of hospitals."""
     names = hospitals_of(document.tree.get("hospitals"))
     if any(_POSITION.fullmatch(name) for name in names):
         return  # it is the name of a hospital
@@ -131,7 +131,7 @@ def name_positions(document: Document) -> None:
 
 
 def hospitals_of(value: "Tree | None") -> Sequence[str]:
-    """The hospitals that a file says it has; none where it says nothing sensible."""
+    """The hospitals of a file; empty if the value is invalid."""
     try:
         found = named(5 if value is None else value)
     except PydanticCustomError:
@@ -140,12 +140,13 @@ def hospitals_of(value: "Tree | None") -> Sequence[str]:
 
 
 class _Positions:
-    """Finds positions in the place of names."""
+    """Replaces positions with names."""
 
     def __init__(self, hospitals: Sequence[Sequence[str]]) -> None:
         self._hospitals = hospitals
-        """Those of the run, and those of the file if the command line has changed them: a hospital
-        that is removed has the name that it has there."""
+        """The hospitals of the run, and those of the file if an override changed them; a removed
+        hospital keeps its name from the file.
+        """
 
     def inlined(self, value: Tree) -> Tree:
         """The same tree with names for positions."""

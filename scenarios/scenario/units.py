@@ -43,7 +43,7 @@ _SPELLINGS: Final = {
     "min": ("mins", "minute", "minutes"),
     "h": ("hr", "hrs", "hour", "hours"),
 }
-"""Other names of the units of time."""
+"""Other spellings of the units of time."""
 _BIT_RATE: Final = re.compile(r"([kKMG]?)(?:bps|b/s|[Bb]its?(?:/s|/sec)?)")
 _BYTE_RATE: Final = re.compile(r"([kKMG]?)(?:B|[Bb]ytes?)(?:/s|ps)")
 
@@ -53,10 +53,10 @@ class _Kind:
     """A kind of quantity."""
 
     name: str
-    """What it is called in a message."""
+    """Its name in messages."""
 
     units: Mapping[str, int]
-    """The units by name, each as a number of the smallest, the smallest first."""
+    """The units by name, as multiples of the smallest, in ascending order."""
 
     smallest: str
     """The smallest unit in words."""
@@ -65,10 +65,10 @@ class _Kind:
     """The limit, in the smallest unit."""
 
     example: str
-    """A well-formed one."""
+    """A well-formed example."""
 
     zero: str
-    """How nothing is written."""
+    """The spelling of zero."""
 
 
 _DURATION: Final = _Kind(
@@ -126,7 +126,7 @@ def format_bandwidth(bandwidth_bits_per_s: int) -> str:
 def parse_fraction(value: str | float) -> int:
     """Return the millionths of a fraction of one: a number such as 0.05, or text such as ``5 %``.
 
-    A float stands for the shortest decimal that reads as it, which is what its author wrote.
+    A float is taken as its shortest round-trip decimal, which is what its author wrote.
 
     Raises:
         ScenarioError: It is not from 0 to 1, or not a whole number of millionths.
@@ -138,7 +138,7 @@ def parse_fraction(value: str | float) -> int:
             raise ScenarioError(f"{wanted}, found '{shown(value)}'")
         ppm = _EXACT.multiply(number, Decimal(PPM // 100 if unit else PPM))
     else:
-        if not 0 <= value <= 1:  # also refuses what is not a number
+        if not 0 <= value <= 1:  # also refuses NaN
             raise ScenarioError(f"{wanted}, found {value}")
         ppm = _EXACT.multiply(Decimal(repr(value)), Decimal(PPM))
     if ppm > PPM:
@@ -161,7 +161,7 @@ def parse_delay(text: str, unit: str = "ms") -> int:
     """Return a measured delay rounded to microseconds; a bare number is in the given unit.
 
     Raises:
-        ScenarioError: It is no delay, or the unit is unknown.
+        ScenarioError: It is not a delay, or the unit is unknown.
     """
     number, own = _split(text)
     if number is None:
@@ -245,7 +245,7 @@ def _malformed(text: str, kind: _Kind) -> str:
 
 
 def _unknown_unit(number: Decimal, unit: str, kind: _Kind) -> str:
-    """Suggest by meaning only: a unit that is spelled alike may be off by a factor of millions."""
+    """Suggest by meaning only: a similarly spelled unit may be off by a factor of millions."""
     advice = f"known units: {', '.join(kind.units)}"
     if kind is _DURATION and unit == "m":
         advice = "did you mean 'min' or 'ms'?"

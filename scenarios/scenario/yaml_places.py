@@ -56,7 +56,7 @@ _BOOLEANS: Final = {
     for text in (word, word.capitalize(), word.upper())
 }
 
-# What ruamel.yaml says, by how it begins, in words that say what to do.
+# Helpful messages for errors of ruamel.yaml, by the beginning of its message.
 _ADVICE: Final[Mapping[str, str]] = {
     "found character '\\t'": "found a tab; indent with spaces",
     "mapping values are not allowed": (
@@ -76,7 +76,7 @@ _TYPING_FAULTS: Final[Mapping[str, str]] = {
 _LINE_SEARCHED_MAX: Final = 500
 
 Tree: TypeAlias = "str | int | float | bool | list[Tree] | dict[str, Tree]"
-"""What a YAML text holds."""
+"""The value of a YAML text."""
 
 
 def dotted(path: Path) -> str:
@@ -88,9 +88,8 @@ def as_yaml(tree: Mapping[str, Any], *, width: int = 2**22, compact: bool = Fals
     """Write a tree as a file, its keys in order.
 
     Args:
-        tree: The values.
-        width: The characters of a line after which it is broken.
-        compact: Write what holds no mapping or list on one line.
+        width: The line width.
+        compact: Write collections of scalars on one line.
     """
     yaml = YAML(typ="safe", pure=True)
     yaml.Representer = _Representer
@@ -103,10 +102,10 @@ def as_yaml(tree: Mapping[str, Any], *, width: int = 2**22, compact: bool = Fals
 
 
 class _Representer(SafeRepresenter):
-    """Writes values so that both versions of YAML read them alike."""
+    """Writes values so that YAML 1.1 and 1.2 read them identically."""
 
     def represent_str(self, data: str) -> ScalarNode:
-        """Quote what version 1.1 would read as something else; 1.2 is looked after by ruamel."""
+        """Quote what version 1.1 would read as another type; ruamel handles 1.2."""
         tag = _YAML_1_1.resolve(ScalarNode, data, (True, False))
         return self.represent_scalar(_TEXT_TAG, data, style=None if tag == _TEXT_TAG else "'")
 
@@ -123,15 +122,14 @@ _Representer.add_representer(float, _Representer.represent_float)
 
 
 def read_yaml(text: str, place: Callable[[int], str], lines: dict[Path, int]) -> "Tree | None":
-    """Return the value of a YAML text, or None if there is nothing in it.
+    """Return the value of a YAML text, or None if it is empty.
 
     Args:
-        text: The YAML.
-        place: Names the place of a line in a message.
+        place: Formats a line number for a message.
         lines: Receives the line of each key and list entry, from 1.
 
     Raises:
-        ScenarioError: It is not YAML, or more of YAML than is read here.
+        ScenarioError: The text is not YAML, or uses unsupported features.
     """
     return _Reader(text, place, lines).read()
 
@@ -147,7 +145,7 @@ class _Reader:
         self._count = 0
 
     def read(self) -> "Tree | None":
-        """Return the value of the text, or None if there is nothing in it."""
+        """Return the value of the text, or None if it is empty."""
         try:
             self._events = YAML(typ="safe", pure=True).parse(self._text)
             return self._read_stream()
@@ -265,7 +263,7 @@ def _is_null(event: Event) -> bool:
 
 
 def _plain(text: str) -> Tree:
-    """Return what text without quotes stands for."""
+    """Convert an unquoted scalar to its value."""
     if text in _BOOLEANS:
         return _BOOLEANS[text]
     if len(text) <= NUMBER_MAX:

@@ -14,14 +14,14 @@ T = TypeVar("T")
 
 
 INPUT_SIZE_MAX = 64 * 1024 * 1024
-"""Bytes of an anchor, a policy or an earlier report."""
+"""The most bytes of an anchor, a policy or an earlier report."""
 
 
 def read_input(path: Path) -> bytes:
     """The bytes of a small file that a user names.
 
     Raises:
-        StoreError: When it cannot be read or is too large.
+        StoreError: It cannot be read or is too large.
     """
     try:
         return read_regular(path, INPUT_SIZE_MAX)
@@ -33,7 +33,7 @@ def parsed(parse: Callable[[bytes], T], path: Path) -> T:
     """Read and parse a small file that a user names.
 
     Raises:
-        StoreError: When it cannot be read, or is something else; it names the file.
+        StoreError: The file cannot be read or parsed; the message names it.
     """
     data = read_input(path)
     try:
@@ -46,7 +46,7 @@ def write_new(files: dict[Path, bytes], option: str = "--out", *, parents: bool 
     """Create files that belong together, and with `parents` their folders. Errors name `option`.
 
     Raises:
-        StoreError: When one is there or cannot be written; then none is left.
+        StoreError: A file exists or cannot be written; then none is left behind.
     """
     for path in files:
         check_new(path, option)
@@ -66,10 +66,10 @@ def write_new(files: dict[Path, bytes], option: str = "--out", *, parents: bool 
 
 @contextmanager
 def new_text(path: Path) -> Iterator[TextIO]:
-    """A new text file to write into; it is gone again if that fails.
+    """Open a new text file, which is removed if writing fails.
 
     Raises:
-        StoreError: When one is there or cannot be written.
+        StoreError: The file exists or cannot be written.
     """
     check_new(path)
     try:
@@ -97,7 +97,7 @@ def check_new(path: Path, option: str = "--out") -> None:
     """Check that a file does not exist, before long work begins.
 
     Raises:
-        StoreError: When something is.
+        StoreError: It exists.
     """
     if path.exists() or path.is_symlink():
         raise StoreError(f"{path} exists; give another file with {option}, or remove it")
@@ -107,10 +107,10 @@ def write_page(path: Path, html: str, option: str = "--out") -> int:
     """Write a page, replacing an earlier tclearn report; return its size in bytes.
 
     Raises:
-        StoreError: When something else is there, or it cannot be written.
+        StoreError: Another file has this path, or the page cannot be written.
     """
     check_page(path, option)
-    # The name of a folder may hold bytes that are no text: they are shown as everywhere.
+    # A folder name may contain bytes that are not text; they are escaped as in all output.
     content = html.encode(errors="backslashreplace")
     try:
         replace_file(path, content)
@@ -120,10 +120,10 @@ def write_page(path: Path, html: str, option: str = "--out") -> int:
 
 
 def check_page(path: Path, option: str = "--out") -> None:
-    """Check that nothing is lost when a page is written.
+    """Check that writing a page would overwrite no other file.
 
     Raises:
-        StoreError: When something else is there, or no place for it.
+        StoreError: Another file has this path, or its folder is unusable.
     """
     if path.is_dir():
         raise StoreError(f"cannot write {path}: it is a directory; give a file with {option}")

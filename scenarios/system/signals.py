@@ -30,18 +30,18 @@ class Stop:
         self._number: int | None = None
 
     def signal(self) -> int | None:
-        """The signal that asks to stop, if one came."""
+        """The signal that requested a stop, if any."""
         return self._number
 
     def asked(self) -> bool:
-        """Whether one came."""
+        """Whether a stop was requested."""
         return self._number is not None
 
     def receive(self, number: int, _: FrameType | None) -> None:
-        """Take a signal; the first counts.
+        """Record a signal; only the first counts.
 
         Raises:
-            KeyboardInterrupt: A second one, where a user's code may be what does not end.
+            KeyboardInterrupt: A second signal arrived, and user code may be in an endless loop.
         """
         if self._number is None:
             self._number = number
@@ -54,14 +54,14 @@ class Stop:
 def stop_on_signal(words: str) -> Iterator[Stop]:
     """Catch SIGINT and SIGTERM during long work, and print `words` when the first arrives."""
     stop = Stop(words)
-    if current_thread() is not main_thread():  # Python gives signals to the main one
+    if current_thread() is not main_thread():  # Python delivers signals to the main thread only
         yield stop
         return
     before = {number: signal.signal(number, stop.receive) for number in SIGNALS}
     try:
         yield stop
     except KeyboardInterrupt as error:
-        for note in getattr(error, "__notes__", ()):  # where a user's code was
+        for note in getattr(error, "__notes__", ()):  # the location in user code
             say(note)
         raise
     finally:

@@ -27,13 +27,12 @@ class Markup(str):
 
 
 def tag(name: str, /, *parts: str | None, **attributes: str | bool | None) -> Markup:
-    """An element with what stands in it.
+    """An element with its content.
 
     Args:
-        name: The element.
-        parts: Markup as it is, texts escaped, None left out.
-        attributes: Names with ``_`` for ``-`` (``class_``, ``aria_label``); False and None are left
-            out, True stands without a value.
+        parts: `Markup` is kept, text is escaped, and None is skipped.
+        attributes: Names with ``_`` for ``-`` (``class_``, ``aria_label``); False and None are
+            omitted, and True has no value.
     """
     said = "".join(
         f" {_name(key)}" if value is True else f' {_name(key)}="{escape(str(value))}"'
@@ -46,7 +45,7 @@ def tag(name: str, /, *parts: str | None, **attributes: str | bool | None) -> Ma
 
 
 def join(*parts: str | None) -> Markup:
-    """Parts after each other."""
+    """Concatenate parts."""
     return Markup(
         "".join(part if isinstance(part, Markup) else escape(part) for part in parts if part)
     )

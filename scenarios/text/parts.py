@@ -26,7 +26,7 @@ Role: TypeAlias = Literal[
     "series-7",
     "series-8",
 ]
-"""What a colour means."""
+"""The meaning of a colour."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""Commands and paths as a reader can paste them into a shell, whatever bytes they hold."""
+"""Quotes commands and paths for a shell, whatever bytes they contain."""
 
 import os
 import shlex
@@ -6,9 +6,9 @@ from collections.abc import Iterable
 
 
 def shell_word(word: str) -> str:
-    """A word for bash, zsh or ksh: quoted where it has to be, with the numbers of odd bytes.
+    """Quote a word for bash, zsh or ksh if needed, with unprintable bytes escaped.
 
-    A path need not be text: a byte that is none stands in a string as half a surrogate pair.
+    A path need not be text; Python represents an undecodable byte as a lone surrogate.
     """
     if word.isprintable():
         return shlex.quote(word)

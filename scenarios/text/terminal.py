@@ -16,7 +16,7 @@ from .words import printable
 PLAIN_WIDTH: Final = 120
 """The width of tables in a string."""
 LABEL_MAX: Final = 32
-"""The widest column of names or numbers; a wider one holds prose."""
+"""The widest column of names or numbers; a wider one contains prose."""
 PROSE_MIN: Final = 8
 """The narrowest column of prose."""
 GAP: Final = 2

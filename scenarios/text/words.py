@@ -1,4 +1,4 @@
-"""Numbers and lists as people read them."""
+"""Formats numbers and lists for readers."""
 
 from collections.abc import Sequence
 from typing import Final

@@ -1,7 +1,8 @@
 """The probability of a halt or a split, if nodes or groups are faulty at random.
 
-Exact: a network is halted if the failed nodes contain a minimal blocking set, and can be split if
-the liars contain a minimal splitting set. Interchangeable nodes are counted, not listed.
+The result is exact. A network halts if the failed nodes contain a minimal blocking set, and can be
+split if the Byzantine nodes contain a minimal splitting set. Interchangeable nodes are counted, not
+listed.
 """
 
 from dataclasses import dataclass
@@ -13,32 +14,27 @@ from tclearn.consensus.quorums.analysis import Family
 from .report import QuorumAnalysis
 
 STATES_MAX: Final = 1_000_000
-"""The most ways in which nodes may fail, up to exchange, that are counted."""
+"""The most fault patterns that are enumerated, up to symmetry."""
 
 
 @dataclass(frozen=True, slots=True)
 class FailureProbabilities:
-    """What a chance of each node, or each group, means for all."""
+    """The risk to the network at a given fault probability per node or group."""
 
     of: str
-    """What fails or lies as one: a node, or a group."""
+    """The unit of failure: a node or a group."""
     each: float
-    """How likely each of them does."""
+    """The fault probability of each unit."""
     halted: float | None
-    """How likely nobody can decide any more; None where there are too many ways to count."""
+    """The probability that no node can decide; None if there are too many patterns."""
     split: float | None
-    """How likely the liars can lead the others apart; None likewise."""
+    """The probability that Byzantine nodes can split the others; None likewise."""
     exact: bool
-    """Whether all minimal sets are known; else both are at least so likely."""
+    """Whether all minimal sets are known; otherwise both values are lower bounds."""
 
 
 def chances_of(report: QuorumAnalysis, each: float) -> tuple[FailureProbabilities, ...]:
-    """Count what the minimal sets of a report say: of nodes, and of groups if it has any.
-
-    Args:
-        report: The analysis.
-        each: How likely each node, or each group, fails or lies.
-    """
+    """Return the risks if nodes, and groups if any, are faulty with probability `each`."""
     families = [("node", report.blocking_sets, report.splitting_sets)]
     if report.merged is not None:
         families.append(("group", report.merged.blocking, report.merged.splitting))
@@ -55,7 +51,7 @@ def chances_of(report: QuorumAnalysis, each: float) -> tuple[FailureProbabilitie
 
 
 def chance_sentence(found: FailureProbabilities) -> str:
-    """What was counted, as a person reads it."""
+    """Describe the probabilities in one sentence."""
     least = "" if found.exact else "at least "
     halted, split = (f"{least}{in_percent(each)}" for each in (found.halted, found.split))
     often = f"{100 * found.each:g} %"
@@ -70,27 +66,28 @@ def chance_sentence(found: FailureProbabilities) -> str:
 
 
 def in_percent(chance: float | None) -> str:
-    """A chance with two digits that count, however small it is."""
+    """Format a probability with two significant digits."""
     if chance is None:
         return "a probability that takes too long to compute"
     return f"{100 * chance:.2g} %" if chance < 0.995 else "100 %"
 
 
 def containing(family: Family, each: float) -> float | None:
-    """How likely a set contains one of a family, if each node is in it with the same chance.
+    """The probability that a random set, with each node at rate `each`, contains a member.
 
     Returns:
-        None where there are too many ways to count.
+        None if there are too many patterns to enumerate.
     """
     import numpy as np
 
     classes = dict.fromkeys(one.nodes for orbit in family.orbits for one in orbit.choices)
     sizes = [len(nodes) for nodes in classes]
     if not sizes:
-        return float(bool(family.orbits))  # the empty set is in every one
+        return float(bool(family.orbits))  # every set contains the empty set
     if prod(size + 1 for size in sizes) > STATES_MAX:
         return None
-    # A state is how many of each class are in the set: contained, and as likely as, its product.
+    # A state is the number of nodes of each class in the set. Its probability is a product over the
+    # classes.
     taken = [{one.nodes: one.count for one in orbit.choices} for orbit in family.orbits]
     states = np.indices([size + 1 for size in sizes]).reshape(len(sizes), -1)
     contained = np.zeros(states.shape[1], dtype=bool)

@@ -23,7 +23,7 @@ TAGS: Final = (ORGANISATION, "country")
 """Attributes of nodes that become tags of hospitals."""
 
 _NAME_MAX: Final = 60
-"""The most characters of a name, so that a number fits behind it."""
+"""The longest name, which leaves room for a number after it."""
 
 
 def core_scenario(report: QuorumAnalysis) -> str:
@@ -74,7 +74,7 @@ def _tag(values: Mapping[str, str]) -> dict[str, list[str]]:
 
 
 def _named(texts: Iterable[str]) -> Iterable[str]:
-    """Names of lower-case letters, digits and hyphens, each once."""
+    """Unique names of lower-case letters, digits and hyphens."""
     seen: set[str] = {DEFAULT}
     for text in texts:
         word = re.sub(r"[^a-z0-9]+", "-", text.lower()).strip("-")[:_NAME_MAX] or "node"
@@ -88,7 +88,7 @@ def _named(texts: Iterable[str]) -> Iterable[str]:
 
 
 def _set(quorum_set: QuorumSet | None, names: Mapping[NodeId, str]) -> dict[str, Any]:
-    """A quorum set as a scenario says it, without whom the core does not know."""
+    """A quorum set in the syntax of a scenario, without validators outside the core."""
     if quorum_set is None:
         raise TrustError("expected a quorum set of each node in the core, found none")
     inner = [_set(each, names) for each in quorum_set.inner_sets]

@@ -1,8 +1,8 @@
-"""Reads trust graphs from files, and organisations.
+"""Reads trust graphs and lists of organisations from JSON files.
 
-Files of nodes are recognised by their form: stellarbeat's and MobileCoin's list of nodes (alone, or
-under ``nodes``), stellar-core's ``nodes``, python-fbas' ``validators`` and ``qsets``. Other text
-fields are kept as attributes, and the rest is ignored.
+Files of nodes are recognised by their structure: stellarbeat's and MobileCoin's list of nodes
+(alone, or under ``nodes``), stellar-core's ``nodes``, python-fbas' ``validators`` and ``qsets``.
+Other text fields are kept as attributes, and the rest is ignored.
 """
 
 from collections.abc import Callable, Mapping
@@ -26,14 +26,14 @@ _VALUE_MAX: Final = 200
 """The most characters of an attribute that is kept."""
 
 _ReadNode: TypeAlias = Callable[[dict[str, Any], str], tuple[NodeId, QuorumSet | None]]
-"""From an entry and its place in words to a node and its quorum set."""
+"""Converts an entry and its location for messages into a node and its quorum set."""
 
 
 def read_trust_file(path: Path) -> TrustGraph:
     """The trust graph in a file.
 
     Raises:
-        TrustError: When it is not one.
+        TrustError: The file is not a trust graph.
     """
     tree = read_json(path)
     if isinstance(tree, dict) and "qsets" in tree:
@@ -48,10 +48,10 @@ def read_trust_file(path: Path) -> TrustGraph:
 
 
 def read_organisations(path: Path) -> dict[NodeId, str]:
-    """Which organisation runs each node, from stellarbeat's list of organisations.
+    """The organisation of each node, from stellarbeat's list of organisations.
 
     Raises:
-        TrustError: When it is not one, or two organisations run one node.
+        TrustError: The file is not such a list, or a node is in two organisations.
     """
     owners: dict[NodeId, str] = {}
     for number, entry in enumerate(expect_list(read_json(path), str(path))):

@@ -15,7 +15,7 @@ from .errors import TrustError
 _EXAMPLES_MAX = 3
 
 ORGANISATION = "organisation"
-"""The attribute that says who runs a node."""
+"""The attribute that names the operator of a node."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,28 +25,28 @@ class TrustNode:
     node: NodeId
     """Its identity in quorum sets."""
     name: str
-    """What people call it; its identity where it has no name."""
+    """Its display name; by default its identity."""
     attributes: Mapping[str, str]
-    """What else the file says of it in words: its country, its organisation and so on."""
+    """Its other text fields in the file, such as country and organisation."""
 
 
 @dataclass(frozen=True, slots=True)
 class TrustGraph:
-    """Everybody, and whom each of them trusts."""
+    """All nodes and their quorum sets."""
 
     source: str
-    """Where it was read, for messages."""
+    """The name of the file or scenario, for messages."""
     members: tuple[TrustNode, ...]
     """The nodes, in the order of the file."""
     quorum_sets: Mapping[NodeId, QuorumSet | None]
-    """Whom each trusts; None where that is not known."""
+    """The quorum set of each node; None if unknown."""
 
     def fbas(self) -> Fbas:
         """The network, for the analysis."""
         return Fbas({each.node: self.quorum_sets[each.node] for each in self.members})
 
     def names(self) -> dict[NodeId, str]:
-        """What people call each node; names that several have carry the identity as well."""
+        """The display name of each node; a shared name is followed by the identity."""
         count: dict[str, int] = {}
         for each in self.members:
             count[each.name] = count.get(each.name, 0) + 1
@@ -59,7 +59,7 @@ class TrustGraph:
         """The nodes of these identities, names or organisations; commas separate several.
 
         Raises:
-            TrustError: When one of them is nobody here.
+            TrustError: A name matches no node.
         """
         return frozenset(node for name in names for node in self._find(formed(name)))
 
@@ -82,10 +82,10 @@ class TrustGraph:
         raise TrustError(f"{self.source}: expected one of its nodes, found '{shown(name)}'{advice}")
 
     def groups(self, attribute: str) -> dict[NodeId, str]:
-        """What each node is merged into; a node without the attribute stays alone.
+        """The group of each node; a node without the attribute is its own group.
 
         Raises:
-            TrustError: When no node has the attribute.
+            TrustError: No node has the attribute.
         """
         if not any(attribute in each.attributes for each in self.members):
             known = sorted({key for each in self.members for key in each.attributes})

@@ -22,29 +22,29 @@ from .report import QUESTION_COUNT, NewDeadline
 from .scenario import scenario_trust
 
 HOSPITALS_MAX: Final = 200
-"""The most hospitals that quorum sets are proposed for."""
+"""The most hospitals for which quorum sets are proposed."""
 
 
 _YAML_SUFFIXES: Final = (".yaml", ".yml")
-"""How the path of a scenario ends."""
+"""The suffixes of scenario files."""
 
 
 _MERGE_BY: Final = {"org": ORGANISATION, "organization": ORGANISATION}
-"""Other words for an attribute."""
+"""Synonyms of attributes."""
 
 
 def graph_of(source: str) -> TrustGraph:
-    """From a scenario of the library, a scenario file, or a file of nodes."""
+    """Read the graph of a library scenario, a scenario file, or a file of nodes."""
     path = Path(source)
     if path.suffix.lower() in _YAML_SUFFIXES or any(each.name == source for each in library()):
         return scenario_trust(load(source))
     if path.suffix.lower() == ".json" or path.exists():
         return read_trust_file(path)
-    return scenario_trust(load(source))  # which says what there is
+    return scenario_trust(load(source))  # its error lists the library
 
 
 def attribute_named(word: str) -> str:
-    """Return the node attribute that a word stands for."""
+    """Return the node attribute that a word names."""
     return _MERGE_BY.get(formed(word).lower(), formed(word))
 
 
@@ -95,7 +95,7 @@ def time_limit_us(text: str) -> int:
 
 
 def deadlines(limit_us: int) -> NewDeadline:
-    """A deadline for each question: its share of what the questions before it left."""
+    """Give each question an equal share of the time that earlier questions have left."""
     end_ns = time.monotonic_ns() + 1000 * limit_us
     left = QUESTION_COUNT
 

@@ -32,14 +32,14 @@ _KINDS: Final[tuple[tuple[str, Role, Symbol], ...]] = (
     ("in some quorum", "neutral", "circle"),
     ("in no quorum", "faint", "circle"),
 )
-"""How a node is drawn: the first that holds."""
+"""The styles of nodes; the first that applies is used."""
 
 
 def picture(report: QuorumAnalysis) -> str:
-    """Draw a report, as a page.
+    """Render an analysis as a page.
 
     Raises:
-        ReportError: When vl-convert is not installed.
+        ReportError: vl-convert is not installed.
     """
     facts = (
         ("nodes", str(len(report.graph.members))),
@@ -70,7 +70,7 @@ def picture(report: QuorumAnalysis) -> str:
 
 
 def _played(report: QuorumAnalysis) -> PageSection | None:
-    """The nodes of the core, to let them fail and lie; None where there are none, or too many."""
+    """The interactive view of faults in the core; None if the core is empty or too large."""
     core = {each.node: each.attributes for each in report.graph.members if each.node in report.core}
     if not 1 <= len(core) <= NODES_MAX:
         return None
@@ -137,7 +137,7 @@ def _kind(report: QuorumAnalysis, node: NodeId) -> int:
 
 
 def _places(report: QuorumAnalysis) -> Iterator[tuple[NodeId, tuple[float, float]]]:
-    """Three rings; on each, organisation after organisation."""
+    """Positions on three rings, grouped by organisation."""
     rings: list[list[TrustNode]] = [[], [], []]
     for each in report.graph.members:
         ring = 0 if each.node in report.core else 1 if each.node in report.satisfiable else 2

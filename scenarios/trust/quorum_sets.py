@@ -1,4 +1,4 @@
-"""Reads quorum sets out of JSON, in the four ways they are written.
+"""Reads quorum sets from JSON, in four dialects.
 
 | source | threshold | validators | inner sets |
 |---|---|---|---|
@@ -6,7 +6,7 @@
 | stellar-core | `t` | `v`, texts | `v`, objects |
 | python-fbas | `threshold` | `members`, names of nodes | `members`, names of quorum sets |
 
-A validator that appears twice is kept: it then counts twice, as the programs count it.
+A validator that appears twice is kept: it then counts twice, as it does in those programs.
 """
 
 import marshal
@@ -33,7 +33,7 @@ NAME_MAX: Final = 200
 
 @dataclass(slots=True)
 class _Count:
-    """How many entries a quorum set has had so far."""
+    """The number of entries of a quorum set that were read so far."""
 
     entries: int = field(default=0)
 
@@ -47,22 +47,22 @@ def nested(value: object, place: str) -> QuorumSet:
     """A quorum set as stellarbeat and stellar-core write it.
 
     Raises:
-        TrustError: When it is not one.
+        TrustError: The value is not a quorum set.
     """
     return _nested(value, place, 0, _Count())
 
 
 class NestedSetReader:
-    """The same for many nodes: what many of them write is read once."""
+    """Reads the quorum sets of many nodes, parsing equal values once."""
 
     def __init__(self) -> None:
         self._known: dict[bytes, QuorumSet] = {}
 
     def get(self, value: Any, place: str) -> QuorumSet:
-        """A quorum set.
+        """Read one quorum set.
 
         Raises:
-            TrustError: When it is not one.
+            TrustError: The value is not a quorum set.
         """
         key = marshal.dumps(value)  # the quickest way from a tree of JSON to something hashable
         if key not in self._known:
@@ -110,7 +110,7 @@ class NamedSetReader:
         """The quorum set of this name.
 
         Raises:
-            TrustError: When it is not one, or contains itself.
+            TrustError: The value is not a quorum set, or contains itself.
         """
         return self._get(name, ())[0]
 
@@ -157,33 +157,21 @@ def _threshold(fields: Mapping[str, Any], key: str, place: str) -> int:
 
 
 def expect_object(value: object, place: str) -> dict[str, Any]:
-    """A JSON object.
-
-    Raises:
-        TrustError: When it is something else.
-    """
+    """Return a JSON object, or raise `TrustError`."""
     if not isinstance(value, dict):
         raise TrustError(f"{place}: expected an object, found {_described(value)}")
     return value
 
 
 def expect_list(value: object, place: str) -> list[Any]:
-    """A JSON list.
-
-    Raises:
-        TrustError: When it is something else.
-    """
+    """Return a JSON list, or raise `TrustError`."""
     if not isinstance(value, list):
         raise TrustError(f"{place}: expected a list, found {_described(value)}")
     return value
 
 
 def expect_name(value: object, place: str) -> NodeId:
-    """The identity of a node.
-
-    Raises:
-        TrustError: When it is something else.
-    """
+    """Return the identity of a node, or raise `TrustError`."""
     if not isinstance(value, str) or not 1 <= len(formed(value)) <= NAME_MAX:
         raise TrustError(
             f"{place}: expected a text of 1 to {NAME_MAX} characters, found {_described(value)}"

@@ -13,10 +13,10 @@ FILE_SIZE_MAX: Final = 16 * 2**20
 
 
 def read_json(path: Path) -> Any:
-    """The value in a file.
+    """Read JSON strictly: limited size and depth, no duplicate keys, no NaN.
 
     Raises:
-        ScenarioError: When it cannot be read, or, as a `TrustError`, is not strict JSON.
+        ScenarioError: The file cannot be read, or (as a `TrustError`) is not strict JSON.
     """
     text = read_file(path, str(path), FILE_SIZE_MAX)
     try:
@@ -42,7 +42,7 @@ def _cause(error: json.JSONDecodeError) -> str:
 
 
 class _KeyTwiceError(Exception):
-    """A key stands twice in an object."""
+    """An object has a duplicate key."""
 
 
 def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

@@ -29,7 +29,7 @@ from tclearn.crypto.keys.identity import NodeId
 from .graph import TrustGraph
 
 Question = Literal["intersection", "quorum", "halt", "split"]
-"""What can be asked alone."""
+"""The questions that can be asked alone."""
 
 _SEARCHES: Final[Mapping[Question, Callable[[Fbas, Deadline], Minimum]]] = MappingProxyType(
     {
@@ -40,55 +40,55 @@ _SEARCHES: Final[Mapping[Question, Callable[[Fbas, Deadline], Minimum]]] = Mappi
 )
 
 NewDeadline = Callable[[], Deadline]
-"""A deadline for one question, beginning now."""
+"""Returns a deadline for one question, starting now."""
 
 QUESTION_COUNT = 9
-"""Questions that `analyse` asks at most."""
+"""The most questions that `analyse` asks."""
 
 
 @dataclass(frozen=True, slots=True)
 class QuorumAnalysis:
-    """The answers."""
+    """The answers to all questions about a trust graph."""
 
     graph: TrustGraph
-    """What was asked about."""
+    """The analysed graph."""
     failed: frozenset[NodeId]
-    """Nodes that were taken as failed."""
+    """Nodes that are assumed to have failed."""
     satisfiable: frozenset[NodeId]
     """The nodes that some quorum contains."""
     core: frozenset[NodeId]
-    """The nodes of the components that hold a quorum."""
+    """The nodes of the strongly connected components that contain a quorum."""
     intersection: bool | None
-    """Whether every two quorums share a node; None when the time was up."""
+    """Whether every two quorums share a node; None if the time limit was reached."""
     disjoint: tuple[frozenset[NodeId], frozenset[NodeId]] | None
-    """Two quorums that do not."""
+    """Two disjoint quorums, if any."""
     quorum: Minimum
     """A smallest quorum."""
     blocking: Minimum
     """A smallest blocking set."""
     splitting: Minimum
-    """A smallest splitting set out of the core."""
+    """A smallest splitting set within the core."""
     splitting_whole: Minimum
-    """A smallest splitting set out of all satisfiable nodes."""
+    """A smallest splitting set among all satisfiable nodes."""
     quorums: Family
     """The minimal quorums."""
     blocking_sets: Family
     """The minimal blocking sets."""
     splitting_sets: Family
-    """The minimal splitting sets out of the core."""
+    """The minimal splitting sets within the core."""
     groups: Mapping[NodeId, str] | None
-    """What nodes were merged into, if they were."""
+    """The group of each node, if nodes were merged."""
     merged: Merged | None
     """The minimal sets of groups."""
 
     @property
     def has_quorum(self) -> bool:
-        """Whether anybody can agree on anything."""
+        """Whether the network has a quorum."""
         return bool(self.core)
 
     @property
     def top_tier(self) -> frozenset[NodeId]:
-        """Everybody who is in a minimal quorum."""
+        """The union of the minimal quorums."""
         return self.quorums.nodes
 
     @property
@@ -111,13 +111,12 @@ def analyse(
     failed: frozenset[NodeId] = frozenset(),
     groups: Mapping[NodeId, str] | None = None,
 ) -> QuorumAnalysis:
-    """Ask everything about a trust graph.
+    """Answer all questions about a trust graph.
 
     Args:
-        graph: Who trusts whom.
         deadline: The time limit of one question.
-        failed: Nodes that have crashed: they are in no quorum, and satisfy nobody.
-        groups: The group of each node, to ask about groups as well.
+        failed: Crashed nodes: they are in no quorum, and count towards no threshold.
+        groups: The group of each node, to analyse groups as well.
     """
     fbas = _without(graph.fbas(), failed)
     able, kept = satisfiable(fbas), core(fbas)
@@ -146,13 +145,13 @@ class QuorumAnswer:
     """The answer to one question."""
 
     question: Question
-    """What was asked."""
+    """The question."""
     core: frozenset[NodeId]
-    """The nodes of the components that hold a quorum."""
+    """The nodes of the strongly connected components that contain a quorum."""
     intersection: bool | None = None
-    """Whether every two quorums share a node; None when the time was up, or it was not asked."""
+    """Whether every two quorums share a node; None if undecided in time, or not asked."""
     disjoint: tuple[frozenset[NodeId], frozenset[NodeId]] | None = None
-    """Two quorums that do not."""
+    """Two disjoint quorums, if any."""
     smallest: Minimum | None = None
     """The smallest set that was asked for."""
 
@@ -163,7 +162,7 @@ class QuorumAnswer:
 
     @property
     def bad(self) -> bool:
-        """Whether the network is halted or split already."""
+        """Whether the network is already halted or split."""
         if not self.core or self.disjoint is not None:
             return True
         return self.question == "split" and self.smallest == Minimum(frozenset(), 0)

@@ -1,12 +1,14 @@
 """Proposes quorum sets that meet requirements, with a proof that they do or that none can.
 
-Requirements say how many hospitals (or organisations) may fail, and how many may lie. For n
-hospitals of which L may fail and C may lie, n > 2L + C is necessary, whatever the quorum sets (if L
-is at least 1): take a minimal quorum Q that is left when some L fail, so that it has at most n - L
-members, and let L of its own members fail. The quorum that is then left shares at most n - 2L with
-Q, and if those are liars, the two disagree. The same holds for organisations. Two forms are tried:
-T of n hospitals, and T of N organisations with t of k hospitals each. Their numbers follow from the
-closed forms of `consensus.quorums.analysis.clusters`; a search confirms those of what is proposed.
+Requirements give the number of hospitals (or organisations) that may crash, and the number that may
+be Byzantine. For n hospitals with L ≥ 1 crashes and C Byzantine faults, any quorum sets need n > 2L
++ C. Proof: take a minimal quorum Q that remains when some L crash, so that it has at most n - L
+members, and let L of its own members crash. The remaining quorum shares at most n - 2L nodes with
+Q, and if those are Byzantine, the two disagree. The same holds for organisations.
+
+Two forms are tried: T of n hospitals, and T of N organisations with t of k hospitals each. Their
+tolerances follow from the closed forms of `consensus.quorums.analysis.clusters`; a search confirms
+those of the proposal.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -30,7 +32,7 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 
 NO_LIMIT: Final = 10**9
-"""Stands for: however many try."""
+"""Represents an unlimited number of faults."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,33 +40,33 @@ class Requirements:
     """The faults that quorum sets must tolerate."""
 
     failing: int = 0
-    """Hospitals that may fail together, any of them, and the others go on."""
+    """The number of crashed hospitals to tolerate without a halt."""
     lying: int = 0
-    """Hospitals that may lie together, any of them, and the others agree."""
+    """The number of Byzantine hospitals to tolerate without a split."""
     failing_groups: int = 0
-    """Organisations that may fail together."""
+    """The number of crashed organisations to tolerate."""
     lying_groups: int = 0
-    """Organisations that may lie together."""
+    """The number of Byzantine organisations to tolerate."""
 
 
 @dataclass(frozen=True, slots=True)
 class QuorumDesign:
-    """Quorum sets, the same for everybody, and the faults they tolerate."""
+    """One quorum set for all hospitals, and the faults that it tolerates."""
 
     quorum_set: QuorumSet
-    """What every hospital declares."""
+    """The quorum set of every hospital."""
     form: str
-    """The form and its closed form, in words."""
+    """Its structure and tolerances, in words."""
     quorum: int
     """Hospitals in the smallest quorum."""
     blocking: int
-    """Hospitals that can halt it, at least."""
+    """Hospitals in the smallest blocking set."""
     splitting: int | None
-    """Hospitals that can split it, at least; None where nobody can."""
+    """Hospitals in the smallest splitting set; None if there is none."""
     blocking_groups: int
-    """Organisations that can halt it, at least."""
+    """Organisations in the smallest blocking set."""
     splitting_groups: int | None
-    """Organisations that can split it, at least; None where nobody can."""
+    """Organisations in the smallest splitting set; None if there is none."""
     searched: bool = False
     """Whether a search found the same numbers."""
 
@@ -80,24 +82,22 @@ class QuorumDesign:
 
 @dataclass(frozen=True, slots=True)
 class Suggestion:
-    """What came of it: a proposal, or why there is none."""
+    """A proposal, or the reason why there is none."""
 
     proposal: QuorumDesign | None
-    """The proposal with the most in reserve."""
+    """The proposal with the largest margin."""
     impossible: str | None
-    """The proof that no quorum sets meet the requirements; None where there is no such proof."""
+    """The proof that no quorum sets meet the requirements; None without such a proof."""
 
 
 def suggest(
     groups: Mapping[str, Sequence[NodeId]], required: Requirements, deadline: Deadline = never
 ) -> Suggestion:
-    """Look for quorum sets.
+    """Propose quorum sets for `groups`, the hospitals of each organisation.
 
     Args:
-        groups: The hospitals of each organisation.
-        required: The faults that quorum sets must tolerate.
-        deadline: When to stop searching for a smaller set than the closed forms say; only the
-            confirmation depends on it.
+        deadline: Limits the search that confirms the closed forms; the proposal does not depend on
+            it.
     """
     count = sum(map(len, groups.values()))
     impossible = _refuted(count, required.failing, required.lying, "hospitals") or _refuted(
@@ -142,7 +142,7 @@ def _proposals(groups: Mapping[str, Sequence[NodeId]]) -> Iterator[QuorumDesign]
 
 
 def _one_level(threshold: int, everybody: tuple[NodeId, ...], sizes: Sequence[int]) -> QuorumDesign:
-    """So many of all hospitals: organisations count by their hospitals, the largest first."""
+    """A threshold over all hospitals; organisations fail from the largest to the smallest."""
     form = flat(threshold, len(everybody))
     return QuorumDesign(
         quorum_set=QuorumSet(threshold, everybody),
@@ -156,16 +156,16 @@ def _one_level(threshold: int, everybody: tuple[NodeId, ...], sizes: Sequence[in
 
 
 def _fewest(sizes: Sequence[int], count: int) -> int:
-    """How many groups have so many members together, at least."""
+    """The fewest groups that together have `count` members."""
     totals = accumulate(sorted(sizes, reverse=True), initial=0)
     return next(number for number, total in enumerate(totals) if total >= count)
 
 
 def _two_levels(threshold: int, inner: tuple[QuorumSet, ...]) -> QuorumDesign:
-    """So many organisations, and so many hospitals in each.
+    """A threshold over organisations, and a threshold over the hospitals of each.
 
-    Two quorums share `2 * threshold - n` organisations at least. Those must lie, unless their own
-    hospitals can be divided between the two quorums.
+    Two quorums share at least `2 * threshold - n` organisations. A split needs those to be
+    Byzantine, unless their hospitals can be divided between the two quorums.
     """
     quorum_set = QuorumSet(threshold, (), inner)
     form = common_form(quorum_set)
@@ -201,7 +201,7 @@ def _in_words(form: ClosedForm) -> str:
 def _confirmed(
     groups: Mapping[str, Sequence[NodeId]], proposal: QuorumDesign, deadline: Deadline
 ) -> bool:
-    """Whether a search that knows no closed form came to the same numbers in time."""
+    """Whether a search without the closed forms finds the same numbers in time."""
     owners = {node: name for name, nodes in groups.items() for node in nodes}
     fbas = Fbas(dict.fromkeys(owners, proposal.quorum_set))
     searches = (minimum_quorum, minimum_blocking_set, minimum_splitting_set)
@@ -221,7 +221,7 @@ def _confirmed(
 
 
 def _reserve(proposal: QuorumDesign, required: Requirements) -> tuple[int, int, int]:
-    """How much more it bears than was wished: the scarcest first, then all, then small quorums."""
+    """Rank by the margin over the requirements: smallest margin, total margin, quorum size."""
     wishes = (
         (proposal.blocking, required.failing),
         (min(_number(proposal.splitting), proposal.quorum), required.lying),

@@ -1,4 +1,4 @@
-"""A report in words and as JSON values."""
+"""Formats a quorum analysis as sentences and as JSON values."""
 
 from collections.abc import Iterable, Mapping
 from itertools import islice
@@ -22,11 +22,11 @@ _DEEDS: Final[Mapping[str, str]] = MappingProxyType(
 )
 
 Names = Mapping[NodeId, str]
-"""What people call each node."""
+"""The display name of each node."""
 
 
 def sentences(report: QuorumAnalysis) -> list[str]:
-    """The report as a person reads it, one paragraph an entry."""
+    """Describe an analysis, one paragraph per entry."""
     names = report.graph.names()
     lines = [_size(report), *report.graph.remarks(report.groups)]
     if report.failed:
@@ -55,7 +55,7 @@ def sentences(report: QuorumAnalysis) -> list[str]:
 
 
 def answered(answer: QuorumAnswer, names: Names) -> str:
-    """The answer to one question as a person reads it."""
+    """Describe the answer to one question."""
     if not answer.core:
         return _NO_QUORUM
     if answer.smallest is None:
@@ -136,7 +136,7 @@ def _intersection(report: QuorumAnalysis | QuorumAnswer, names: Names) -> str:
 
 
 def _smallest(found: Minimum, count: int, names: Names, deed: str) -> str:
-    """Who can do something: ``Any 6 of these 21 (29 %) ...``, with an example."""
+    """Describe a smallest set that can halt or split the others, with an example."""
     if found.lower is None:
         return f"No set of nodes can {deed}."
     if found.members is None:

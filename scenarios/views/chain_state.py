@@ -20,7 +20,7 @@ _ROUNDED = (
 
 
 def members_output(state: ChainState) -> Output:
-    """Show who decides the next slot, and who has left."""
+    """Show the members that decide the next slot, and the former members."""
     members: list[dict[str, Any]] = [
         {
             "hospital": node,

@@ -22,11 +22,11 @@ _STEPS: Final = {
     ClassicalStep.SIGNATURE: ("V    signatures of the hashes", "one bit flipped"),
     ClassicalStep.MODEL: ("VI   signed model", "another model and hash"),
 }
-"""What each step sends, and how the attacker tampers with it."""
+"""The data of each step, and the attacker's way to tamper with it."""
 
 
 def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> Output:
-    """Show the steps, and who has read how many records."""
+    """Show the steps, and the number of records that each party has read."""
     rows = [
         (
             *_STEPS[each.step],

@@ -60,7 +60,7 @@ def _parts(comparison: Comparison) -> Iterator[Part]:
 
 
 def _run_names(runs: Sequence[str]) -> list[str]:
-    """The names of the folders, where they tell the runs apart; else their paths."""
+    """The folder names if they are distinct, or else the paths."""
     names = [Path(each).name for each in runs]
     return names if len(set(names)) == len(names) else list(runs)
 
@@ -76,7 +76,7 @@ def _cells(line: ComparisonRow) -> Iterator[Text]:
 
 
 def _value(value: Value, line: ComparisonRow) -> str:
-    """Word a value as people read it."""
+    """Format a value."""
     if value is None:
         return "-"
     if isinstance(value, bool):

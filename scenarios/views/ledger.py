@@ -91,7 +91,7 @@ def csv_lines(replica: Path) -> Iterator[str]:
 
 
 def _row(entry: Entry) -> dict[str, Any]:
-    """What the history says of a block."""
+    """The row of a block in the history."""
     core, seal = entry.block.core, entry.block.seal
     body = core.body
     model = body if isinstance(body, ModelCandidate) else None
@@ -112,7 +112,7 @@ def _row(entry: Entry) -> dict[str, Any]:
 
 
 def _whole(entry: Entry) -> dict[str, Any]:
-    """Everything a block says, digests and signatures in hexadecimal."""
+    """All fields of a block, with digests and signatures in hexadecimal."""
     seal = entry.block.seal
     return {
         "core_hash": entry.core_hash.hex(),
@@ -181,7 +181,7 @@ def _block(entry: Entry, run: Path) -> Iterator[Part]:
 
 
 def _proven(entry: Entry) -> str:
-    """What the block records as proven of its updates; empty if they carry no proofs."""
+    """The statement proven of the block's updates; empty if they have no proofs."""
     body = entry.block.core.body
     updates = body.updates if isinstance(body, ModelCandidate | CollectionCandidate) else ()
     has_proofs = bool(updates) and all(each.proof is not None for each in updates)

@@ -18,7 +18,7 @@ from ..trust.words import answer_json, answered, sentences
 from ..trust.words import as_json as report_json
 
 INTERSECTS, SPLIT, UNDECIDED = 0, 1, 3
-"""Exit statuses: every two quorums meet; two do not, or there is none; the limit came first."""
+"""Exit statuses: quorums intersect; two are disjoint or none exists; time limit reached."""
 
 
 YAML_WIDTH: Final = 79
@@ -119,7 +119,7 @@ def _suggestion_json(found: Suggestion) -> dict[str, object]:
 
 
 def _section(quorum_set: QuorumSet) -> dict[str, object]:
-    """A quorum set as it stands in a scenario."""
+    """A quorum set in the syntax of a scenario."""
     section: dict[str, object] = {"threshold": quorum_set.threshold}
     if quorum_set.validators:
         section["validators"] = [str(each) for each in quorum_set.validators]

@@ -20,7 +20,7 @@ _HEIGHTS_MAX: Final = 12
 
 
 def recalls_output(rollbacks: Iterable[Rollback]) -> Output:
-    """Show each request with its evidence, its vote, and whom it concerns."""
+    """Show each request with its evidence, its vote, and the members concerned."""
     parts: list[Part] = []
     data = []
     for each in rollbacks:
@@ -32,7 +32,7 @@ def recalls_output(rollbacks: Iterable[Rollback]) -> Output:
 
 
 def evidence_words(evidence: RecallEvidence | None) -> str:
-    """What was measured, and whether others can repeat it."""
+    """The measured evidence, and whether others can reproduce it."""
     if evidence is None:
         return "none recorded"
     if evidence.measured is None:

@@ -26,11 +26,11 @@ _AS_FAR = {
 
 
 HEAD_COUNT = 40
-"""Moments of a slot that are shown from its beginning, where it has more than can be shown."""
+"""The number of events shown from the start of a long slot."""
 TAIL_COUNT = 80
-"""And to its end."""
+"""The number shown from its end."""
 SLOTS_MAX = 60
-"""Slots that get a line each; of more, the last ones."""
+"""The most slots that get a line each; the last ones are kept."""
 
 _SCORES = {"global": "G", "local": "L"}
 
@@ -105,7 +105,7 @@ def _end(height: int | None, head: str | None) -> str:
 
 
 def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterator[Text]:
-    """Yield a bounded account of a replay, and say how to see what is left out."""
+    """Yield a bounded account of a replay, and say how to see the rest."""
     slots = [(slot, list(each)) for slot, each in groupby(_in_order(timeline), lambda m: m.slot)]
     parted = None if trace is None or trace.parting is None else trace.parting.line
     single = len(timeline.instances) == 1
@@ -130,7 +130,7 @@ def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterato
 
 
 def _in_order(timeline: Timeline) -> list[Moment]:
-    """By slot, where more than one hospital is told of; of one hospital, as it happened."""
+    """Order by slot for several hospitals, and by time for one."""
     return sorted(timeline.moments, key=lambda moment: moment.slot)
 
 
@@ -156,7 +156,7 @@ def _lines(moments: Iterable[Moment], parted: int | None, *, single: bool) -> It
 
 
 def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bool) -> str:
-    """One slot in one line: what was judged, decided and appended, and how much was heard."""
+    """Summarise a slot in one line: verdicts, decisions, blocks and message counts."""
     start, end = (f"{each.time_us / 1_000_000:.3f}" for each in (moments[0], moments[-1]))
     counts: dict[str, int] = {}
     for moment in moments:
@@ -180,7 +180,7 @@ def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bo
 
 
 def said(moment: Moment) -> str:
-    """What a moment says beside its kind."""
+    """The details of an event, without its kind."""
     words = moment.words
     match moment.kind:
         case "opens":
@@ -216,7 +216,7 @@ def _of_slot(moment: Moment) -> str:
 
 
 def _statement(words: Mapping[str, Word], *, brief: bool = False) -> str:
-    """What a statement says, without who, which kind and where; in brief, of what, too."""
+    """The content of a statement without author, kind and slot; the brief form omits its value."""
     parts = []
     if "accept" in words:
         parts.append(f"{'accept' if words['accept'] else 'reject'} ({words['reason']})")

@@ -40,7 +40,7 @@ def kind_of(directory: Path) -> str:
     """Whether a directory is a run or a study.
 
     Raises:
-        ReportError: When it is neither.
+        ReportError: It is neither.
     """
     if (directory / RUN_FILE).is_file():
         return "run"
@@ -55,7 +55,7 @@ def kind_of(directory: Path) -> str:
 
 def page_of(directory: Path, slots: Sequence[int], progress: Callable[[str], None]) -> Page:
     """Build the page of a run or a study; `slots` must be in its animation."""
-    # pandas and the like take a second: once there is something to read.
+    # pandas takes a second to load, so it is imported only when there is something to read.
     if kind_of(directory) == "run":
         from ..reports.run_report import run_page
         from ..runs.results import load_run
@@ -71,7 +71,7 @@ def page_of(directory: Path, slots: Sequence[int], progress: Callable[[str], Non
 
 
 def _slots(page: Page) -> dict[str, Any] | None:
-    """Which slots can be played; None where there are none."""
+    """The slots that can be played; None if there are none."""
     for section in page.sections:
         for part in section.parts:
             if isinstance(part, AnimationPart):

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ..coalition.outcome import RoundRow
 
 TYPE_WIDTH: Final = len("membership")
-"""Characters of the longest type of record."""
+"""Characters of the longest block type."""
 
 TRACE_LINES_MAX: Final = 40
 """Lines shown of a minimal trace; the command that repeats it shows all."""
@@ -49,7 +49,7 @@ def run_output(result: RunResult, repeat: str) -> Output:
 
 
 def exit_status(result: RunResult) -> int:
-    """0 as expected, 1 not, 3 undecided; 128 + its number where a signal stopped the run."""
+    """0 as expected, 1 not, 3 undecided; 128 + its number if a signal stopped the run."""
     if result.stopped_by is not None:
         return 128 + result.stopped_by
     found = {each.verdict for each in result.facts.unexpected.values()}

@@ -33,7 +33,7 @@ def split_output(scenario: Scenario, dataset: Dataset) -> Output:
 
 
 def _remarks(scenario: Scenario, dataset: Dataset) -> str:
-    """What holds of the division, and what a reader should know of it."""
+    """The guarantees of the split, and remarks on it."""
     fitted = {"global": "G alone", "federated": "sums over the hospitals' training sets"}
     gaps = (
         "Missing values are imputed and features"

@@ -167,10 +167,10 @@ def replay(
 
 
 def _instances(scenario: "Scenario", run: Path, node: str | None) -> frozenset[str]:
-    """The instances to tell of: all, or one by its name or that of its replica.
+    """The instances to show: all, or one by its name or that of its replica.
 
     Raises:
-        ReportError: When there is none of that name.
+        ReportError: No instance has that name.
     """
     from ...adversaries import expanded
     from ...runs.errors import ReportError

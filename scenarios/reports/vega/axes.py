@@ -15,7 +15,7 @@ LABEL_WIDTH_MAX: Final = 170
 """The longest label of an axis, in pixels; the rest is cut off."""
 
 HEIGHT_PX: Final = 250
-"""The height of a chart that does not say another."""
+"""The default height of a chart."""
 
 SYMBOLS: Final = {
     "circle": "circle",
@@ -56,7 +56,7 @@ def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
 
 
 def _powers(low: float, high: float) -> list[float]:
-    """Numbers for a logarithmic axis: powers of ten, and others between them if they are few."""
+    """Ticks of a logarithmic axis: powers of ten, with intermediate ones if they are few."""
     first, last = floor(log10(low)), ceil(log10(high))
     every = 1 + (last - first) // 8
     powers = [10.0**each for each in range(first, last + 1, every)]
@@ -67,12 +67,12 @@ def _powers(low: float, high: float) -> list[float]:
 
 
 def names_axis(field: str, names: Sequence[Place], axis: ChartAxis) -> Spec:
-    """An axis of names at the places 0, 1, …: two of them may be alike."""
+    """An axis of names at the positions 0, 1, …, so that names may repeat."""
     shown: Spec = {
         "labelExpr": f"[{', '.join(_literal(str(name)) for name in names)}][datum.value]"
     }
     shown |= {"labelOverlap": "greedy", "grid": False, "ticks": False, "domain": False}
-    # The drawing takes names for narrower than browsers show them.
+    # Vega measures names narrower than browsers render them.
     shown["titlePadding"] = 4 + 2 * max((len(str(name)) for name in names), default=0)
     if all(len(str(name)) <= 4 for name in names):
         shown["labelAngle"] = 0
@@ -82,6 +82,6 @@ def names_axis(field: str, names: Sequence[Place], axis: ChartAxis) -> Spec:
 
 
 def _literal(name: str) -> str:
-    """A name as a text in Vega's expressions, without escapes: no drawing takes them."""
+    """A name as a string literal of Vega's expressions, without escapes, which cannot be drawn."""
     quoted = " ".join(name.split()).replace('"', '" + \'"\' + "')
     return f'"{quoted}"'

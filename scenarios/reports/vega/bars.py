@@ -1,4 +1,4 @@
-"""Charts of bars in Vega-Lite."""
+"""Bar charts in Vega-Lite."""
 
 from itertools import chain
 
@@ -7,7 +7,7 @@ from .axes import Spec, by_name, colour_of, names_axis, quantity
 
 
 def bar_chart(chart: BarChart) -> Spec:
-    """Describe a chart of bars."""
+    """Describe a bar chart."""
     along, across = ("y", "x") if chart.lying else ("x", "y")
     values = quantity(chart.y, chain.from_iterable(bars.values for bars in chart.bars))
     values["scale"] |= {"zero": True, "padding": 0}

@@ -7,14 +7,14 @@ from ..chart import Graph, GraphNode
 from .axes import SYMBOLS, Spec, by_name, colour_of
 
 NAMED_POINTS_MAX: Final = 24
-"""The most nodes of a graph that have their name beside them."""
+"""The most nodes of a graph that are labelled."""
 
 
 def graph(chart: Graph, width_px: int) -> Spec:
     """Describe a graph."""
     height_px = min(720, int(width_px * 0.85))
     named = len(chart.points) <= NAMED_POINTS_MAX
-    # Names stand beside the outermost nodes.
+    # Leave room for the labels of the outermost nodes.
     room_px = (200, 44) if named else (24, 24)
     x, y = _same_scale(chart.points, (width_px, height_px), room_px)
     place = {
@@ -31,7 +31,7 @@ def graph(chart: Graph, width_px: int) -> Spec:
 def _same_scale(
     points: Sequence[GraphNode], size_px: tuple[int, int], room_px: tuple[int, int]
 ) -> list[list[float]]:
-    """Ends of both axes, so that a unit is as long on one as on the other."""
+    """The ranges of both axes, with the same scale on each."""
     spans = []
     for values in ([each.x for each in points], [each.y for each in points]):
         low, high = min(values, default=0.0), max(values, default=0.0)
@@ -47,7 +47,7 @@ def _same_scale(
 
 
 def _edges(chart: Graph) -> Spec:
-    """All edges as one path: two places for each, and a gap."""
+    """All edges as one path: two points for each, and a gap."""
     rows: list[Spec] = []
     for start, end in chart.edges:
         for at in (chart.points[start], chart.points[end]):
@@ -87,7 +87,7 @@ def _nodes(chart: Graph, named: bool) -> Spec:
 
 
 def _names(chart: Graph) -> Spec:
-    """Names beside the nodes, away from the middle of all."""
+    """Labels next to the nodes, pointing away from the centre."""
     count = max(1, len(chart.points))
     middle_x = sum(each.x for each in chart.points) / count
     middle_y = sum(each.y for each in chart.points) / count

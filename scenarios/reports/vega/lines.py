@@ -1,4 +1,4 @@
-"""Charts of lines in Vega-Lite."""
+"""Line charts in Vega-Lite."""
 
 from collections.abc import Sequence
 from itertools import chain
@@ -12,7 +12,7 @@ POINTS_WITH_BARS_MAX: Final = 16
 
 
 def line_chart(chart: LineChart) -> Spec:
-    """Describe a chart of lines."""
+    """Describe a line chart."""
     named = [line for line in chart.lines if line.name]
     layers = [*_bands(chart), *chain.from_iterable(_intervals(line) for line in chart.lines)]
     for number, line in enumerate(chart.lines):
@@ -25,7 +25,7 @@ def line_chart(chart: LineChart) -> Spec:
 
 
 def _line_layers(line: Line, named: Sequence[Line], breadth: int) -> list[Spec]:
-    """Describe a line; one that equal ones cover is broader, and shows on both sides of them."""
+    """Describe a line; one that is covered by equal lines is wider, so that it stays visible."""
     values = [
         {"x": x, "y": y, "name": line.name, "note": note}
         for x, y, note in zip(line.x, line.y, line.notes or [""] * len(line.x), strict=True)

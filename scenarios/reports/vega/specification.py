@@ -1,8 +1,4 @@
-"""Charts as specifications of Vega-Lite, the same for a page and for a paper.
-
-A specification is plain data: https://vega.github.io/vega-lite/docs/. Colours are those of the
-light palette; `drawing` replaces them in a page, which also has a dark one.
-"""
+"""Builds the Vega-Lite specification of any chart."""
 
 from typing import Final
 
@@ -14,7 +10,7 @@ from .graphs import graph
 from .lines import line_chart
 
 FONT: Final = "Arial, Liberation Sans, Helvetica, sans-serif"
-"""Fonts of one width, so that a text takes the room in a browser that it was given."""
+"""Metric-compatible fonts, so that text in a browser has the width that was measured."""
 
 
 def specification(chart: Chart, width_px: int) -> Spec:

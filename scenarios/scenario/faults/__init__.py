@@ -90,7 +90,7 @@ __all__ = [
 
 
 def _with_own(said: object) -> object:
-    """Where the name of an attack or of a fault stands, the path of a file may."""
+    """Accept the path of a user's file instead of the name of an attack or a fault."""
     for key in ("attack", "kind"):
         if isinstance(said, Mapping) and is_own(str(said.get(key, ""))):
             return {**said, key: "own", "file": said[key]}

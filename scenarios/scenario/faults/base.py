@@ -58,7 +58,7 @@ CONDITIONS: Final[Mapping[Condition, tuple[Callable[[FaultContext], bool], str]]
         "individual updates, which secure aggregation hides",
     ),
 }
-"""What a fault may require of its scenario: the test, and its description in an error message."""
+"""The conditions that a fault may require: a predicate, and its description for errors."""
 
 
 class Delivery(NamedTuple):
@@ -108,7 +108,7 @@ class BaseFault(Section):
 
     @property
     def stops(self) -> bool:
-        """Whether its hospitals stop sending for good."""
+        """Whether its hospitals stop sending permanently."""
         return False
 
     @property
@@ -127,7 +127,7 @@ class BaseFault(Section):
         return first <= slot and (last is None or slot <= last)
 
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
-        """Return what is sent instead of a statement in an active round; None drops it."""
+        """Return the statement to send instead in an active round; None drops it."""
         return statement
 
     def check(self, run: FaultContext) -> Iterator[Break]:
@@ -150,7 +150,7 @@ class BaseFault(Section):
                 yield (key,), f"'{key if value is True else value}' requires {description}"
 
     def conflict(self, other: "BaseFault", index: int) -> str | None:
-        """Say why the hospital cannot also have an earlier fault of the same kind, if it cannot."""
+        """Return the error if the hospital cannot also have this earlier fault of the same kind."""
         return f"already has a {self.kind}" if self.once else None
 
     def overlaps(self, other: "BaseFault") -> bool:

@@ -56,11 +56,11 @@ StatementKind: TypeAlias = Literal[
     "view-change",
     "new-view",
 ]
-"""Kinds of statements that may say different things by themselves."""
+"""The kinds of statement that can be equivocated separately."""
 
 
 SAID: Final = ("statement", "verdict", *get_args(StatementKind))
-"""What may be said differently, by name: every statement, verdicts, or one kind."""
+"""The targets of equivocation: every statement, verdicts, or one kind."""
 
 
 What: TypeAlias = Annotated[
@@ -68,7 +68,7 @@ What: TypeAlias = Annotated[
     Field(min_length=1, max_length=64),
     WithJsonSchema({"anyOf": [{"enum": list(SAID)}, {"type": "string", "maxLength": 64}]}),
 ]
-"""One of those, or a phase of a protocol of one's own."""
+"""One of those, or a phase of a custom protocol."""
 
 
 _Hospitals = Annotated[tuple[NodeId, ...], Listed, Field(max_length=LIARS_MAX)]
@@ -146,7 +146,7 @@ class Slices(BaseFault):
     """The hospitals that receive the lie. By default all do, and the hospital also acts on it."""
 
     def claimed(self, receiver: str) -> QuorumSet | None:
-        """Return the false quorum set that a receiver hears; None if it hears the true one."""
+        """Return the false quorum set for a receiver; None if it gets the true one."""
         if self.to and hospital_of(receiver) not in self.to:
             return None
         return QuorumSet(self.threshold, tuple(sorted(self.validators or (self.hospital,))))
@@ -288,7 +288,7 @@ class Mutate(BaseFault):
 
 
 LIARS: Final = ("Adversary", "lie")
-"""The names that are looked for in the file of an `OwnLie`: a class has a memory."""
+"""The names looked up in the file of an `OwnLie`; a class is a stateful adversary."""
 
 
 class OwnLie(BaseFault):

@@ -31,15 +31,15 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import Digest, digest
 
 _KEPT_MAX: Final = 64
-"""Second faces that are remembered: each is asked for once for every peer that hears it."""
+"""The most cached rewritten statements; each is needed once for every receiver."""
 
 Exchange = Mapping[Digest, Digest]
-"""What each value is replaced by; a value that is not in it stays."""
+"""The replacement of each value; other values are unchanged."""
 
 
 @lru_cache(_KEPT_MAX)
 def second_face(statement: Statement, values: tuple[Digest, ...]) -> Statement:
-    """What the second half of the peers hears in place of a statement: one object for all."""
+    """The statement that the second half of the peers receives; one object for all of them."""
     return turned(statement, exchange_of(values))
 
 
@@ -52,7 +52,7 @@ def exchange_of(values: Sequence[Digest]) -> Exchange:
 
 
 def turned(statement: Statement, exchange: Exchange) -> Statement:
-    """Say the same for the other values; a verdict is turned around."""
+    """The same statement about the exchanged values; a verdict is inverted."""
 
     def other(value: Digest) -> Digest:
         return exchange.get(value, value)
@@ -61,7 +61,7 @@ def turned(statement: Statement, exchange: Exchange) -> Statement:
         case Verdict(accept=accept):
             return replace(statement, accept=not accept, reason=false_reason(accept=not accept))
         case Proposal(slot=slot, candidate=candidate, accepted=accepted, rejected=rejected):
-            # Another candidate as well: two halves that judge one candidate would judge together.
+            # Change the candidate too: otherwise both halves would validate the same one together.
             second = digest("tclearn/second-face/v1", [candidate])
             return Proposal(slot, second, other(accepted), other(rejected))
         case Nominate(votes=votes, accepted=named):
@@ -83,7 +83,7 @@ def turned(statement: Statement, exchange: Exchange) -> Statement:
 
 
 def false_reason(*, accept: bool) -> str:
-    """The reason that a liar gives: nobody else can measure its own data."""
+    """The reason that an equivocator gives; others cannot check scores on its own data."""
     return REASON_SOUND if accept else "local-score"
 
 

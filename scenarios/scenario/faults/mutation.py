@@ -1,8 +1,8 @@
 """Small-scope mutation: one field of one message differs a little from what the protocol says.
 
 Source: Winter et al., Randomized Testing of Byzantine Fault Tolerant Algorithms (ByzzFuzz), 2023.
-The random choice depends on the seed, the pair and the statement, not on what was sent before: a
-statement that is said again is mutated in the same way.
+The random choice depends on the seed, the pair and the statement, not on earlier messages: a
+retransmitted statement is mutated in the same way.
 """
 
 from collections.abc import Iterator, Sequence
@@ -13,7 +13,7 @@ from tclearn.consensus.statements import COUNTER_MAX, KINDS, Ballot, Statement
 from tclearn.crypto.digest import Digest, digest
 
 ANY_FIELD: Final = "any"
-"""Stands for each field of a message that `mutate` can change."""
+"""Selects any field that `mutate` can change."""
 
 _UNTOUCHED: Final = frozenset({"reason", "scores"})
 MUTABLE_FIELDS: Final = {ANY_FIELD, *(f.name for kind in KINDS for f in fields(kind))} - _UNTOUCHED
@@ -42,7 +42,7 @@ def _choices(
 
 
 def _near(found: Any, values: Sequence[Digest], least: int) -> Iterator[Any]:
-    """Values of the same type, close to the one found."""
+    """Values of the same type, close to the original."""
     if isinstance(found, bool):
         yield not found
     elif isinstance(found, int):
