@@ -1,28 +1,34 @@
-"""When an edit on the command line removes the section `proof` of a scenario.
+"""Removes the section `proof` from a scenario, on request or because it is optional.
 
-`--set proof=none` removes it from any scenario. `quickstart` is the base of most first experiments,
-so its proofs also give way to edits that cannot be combined with them. In every other scenario such
-an edit is refused.
+`--set proof=none` removes it from any scenario. With `proof.optional` it also gives way to settings
+that cannot be combined with it; otherwise such a setting is refused. That key only directs loading:
+it is not part of the checked scenario, of its digest, or of the copy that a run stores.
 """
 
 from collections.abc import Iterator
-from typing import Final
 from warnings import warn
 
 from ..errors import LeftOutWarning
 from .checks import Path as YamlPath
 from .document import Document, at, matches
 
-QUICKSTART: Final = "quickstart"
-"""The scenario of the library whose proofs are optional."""
+
+def has_optional_proofs(document: Document) -> bool:
+    """Whether a document that has not been loaded yet sets `proof.optional`."""
+    section = document.tree.get("proof")
+    return isinstance(section, dict) and section.get("optional") is True
 
 
-def drop_proofs(document: Document, *, is_quickstart: bool) -> None:
-    """Remove the section `proof` if the command line asks for it or leaves no room for it."""
-    if any(path[0] == "proof" for path in document.overrides):
-        if document.tree["proof"] == "none":
-            del document.tree["proof"]
-    elif is_quickstart and (conflict := next(_conflicts(document), None)):
+def drop_proofs(document: Document) -> None:
+    """Remove the section `proof` if an override asks for it, or if it is optional and conflicts."""
+    edits = {path[1:] for path in document.overrides if path[0] == "proof"}
+    if edits and document.tree["proof"] == "none":
+        del document.tree["proof"]
+    if not has_optional_proofs(document):
+        return
+    del at(document.tree, ("proof",))["optional"]
+    # An override of one of the section's other keys asks for proofs.
+    if edits <= {(), ("optional",)} and (conflict := next(_conflicts(document), None)):
         path, reason = conflict
         del document.tree["proof"]
         sentence = f"{document.place(path)} disables the norm proofs: {reason}"
@@ -30,7 +36,7 @@ def drop_proofs(document: Document, *, is_quickstart: bool) -> None:
 
 
 def _conflicts(document: Document) -> Iterator[tuple[YamlPath, str]]:
-    """Yield the settings that do not fit the proofs of `quickstart`, each with the reason."""
+    """Yield the settings that rule out optional proofs, each with the reason."""
     tree = document.tree
     for key in ("combination", "admission"):
         if key in tree:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tclearn.scenarios.errors import LeftOutWarning, ScenarioError
-from tclearn.scenarios.scenario.load import library, load, parse
+from tclearn.scenarios.scenario.load import library, load, parse, resolved_yaml
 from tclearn.scenarios.scenario.scenario import Scenario
 from tclearn.scenarios.studies.plan import plan
 from tclearn.scenarios.studies.source import parse as parse_study
@@ -179,7 +179,25 @@ def test_other_proofs_are_removed_only_on_request() -> None:
             loaded("training.scheme=fedavg", "admission={}", *asked, name=name)
 
 
-def test_a_study_of_learning_can_be_based_on_the_quickstart() -> None:
-    text = "study: x\nbase: quickstart\nfidelity: learning\nquestion: {kind: mean, of: test_score}"
-    (family,) = plan(parse_study(text, "x.yaml")).families
+OPTIONAL = "scenario: x\ntraining: {scheme: fedavg}\nproof: {norm_bound: 1.0, optional: true}\n"
+
+
+def test_any_scenario_can_make_its_proofs_optional() -> None:
+    assert loaded("admission={}", text=OPTIONAL)[0].proof is None
+    assert loaded("admission={}", "proof.optional=true", name="norm-proof")[0].proof is None
+    with pytest.raises(ScenarioError, match="remove one of the two"):
+        loaded("admission={}", "proof.optional=false", text=OPTIONAL)
+
+
+def test_optional_proofs_that_were_kept_are_kept_when_a_stored_run_is_loaded() -> None:
+    kept, _ = loaded("proof.norm_bound=2.0", "model.kind=cnn", text=OPTIONAL)
+    assert kept.proof is not None
+    assert loaded(text=resolved_yaml(kept))[0] == kept
+
+
+@pytest.mark.parametrize("base", ["quickstart", "base.yaml"])
+def test_a_study_does_not_inherit_optional_proofs(base: str, tmp_path: Path) -> None:
+    (tmp_path / "base.yaml").write_text(OPTIONAL)
+    text = f"study: x\nbase: {base}\nfidelity: learning\nquestion: {{kind: mean, of: test_score}}"
+    (family,) = plan(parse_study(text, "x.yaml", tmp_path)).families
     assert family.task.scenario.proof is None

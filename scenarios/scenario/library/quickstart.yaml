@@ -25,6 +25,7 @@ training:
 
 proof:
   norm_bound: 10         # ten times the longest honest update; `--set proof=none` runs without proofs
+  optional: true         # settings that rule out proofs, such as `admission`, drop them
 
 validation:
   epsilon_global: 3 %    # tolerated drop in score on G, the set that all hospitals know
