@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tclearn.consensus.quorums.analysis import never
-from tclearn.scenarios.trust.chances import chances_of, in_percent
 from tclearn.scenarios.trust.files import read_trust_file
 from tclearn.scenarios.trust.graph import ORGANISATION
+from tclearn.scenarios.trust.probabilities import failure_probabilities, in_percent
 from tclearn.scenarios.trust.report import analyse
 
 EACH = 0.01
@@ -25,7 +25,7 @@ def row(path: Path) -> str:
     owned = any(ORGANISATION in each.attributes for each in graph.members)
     report = analyse(graph, lambda: never, groups=graph.groups(ORGANISATION) if owned else None)
     cells = [path.stem, str(len(report.core))]
-    for found in chances_of(report, EACH):
+    for found in failure_probabilities(report, EACH):
         cells += [in_percent(found.halted), in_percent(found.split)]
     return "| " + " | ".join(cells + ["-"] * (6 - len(cells))) + " |"
 

@@ -3,6 +3,8 @@
 Every exception keeps the default ``__init__``, so that simpy can raise it again by its arguments.
 """
 
+from collections.abc import Iterable
+from difflib import get_close_matches
 from typing import Final
 
 from tclearn.errors import Error
@@ -15,6 +17,12 @@ def shown(text: str) -> str:
     """Prepare user input for a message: one line, printable, of limited length."""
     escaped = text if text.isprintable() else repr(text)[1:-1]
     return escaped if len(escaped) <= SHOWN_MAX else escaped[: SHOWN_MAX - 1] + "…"
+
+
+def suggestion(found: str, known: Iterable[str]) -> str:
+    """Return the end of a message that proposes the closest known name; empty if none is close."""
+    near = get_close_matches(found, known, n=1)
+    return f"; did you mean '{near[0]}'?" if near else ""
 
 
 class ScenarioError(Error):

@@ -1,10 +1,10 @@
 """Exports, signs, watermarks and traces the models of a run."""
 
 __all__ = [
+    "cards",
     "data_files",
     "data_tracing",
     "errors",
-    "handout",
     "keys",
     "models",
     "register",

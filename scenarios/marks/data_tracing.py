@@ -13,13 +13,13 @@ from tclearn.fl.marks.signs import Match
 from tclearn.fl.marks.tables import trace_table
 from tclearn.fl.tables.rules import Sign
 
+from .cards import load
 from .data_files import (
     images_in,
     is_arrays,
     read_cells,
 )
 from .errors import MarkError
-from .handout import load
 
 PROBES_MAX: Final = 1000
 """The most images used to probe a model."""

@@ -22,8 +22,8 @@ from ..runs.recorded import unpacked, with_data
 from ..scenario.data import divided
 from ..scenario.streams import stream_seed
 from ..system.files import check_new, write_new
+from .cards import card, card_of, load, verified_card
 from .errors import MarkError
-from .handout import card, card_of, load, verified_card
 from .keys import key_digest, read_key
 from .register import (
     KEY_FILE,
@@ -33,7 +33,7 @@ from .register import (
     register,
     registrations,
 )
-from .serving import fitted_in, served
+from .serving import as_onnx, fitted_in
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +90,7 @@ def export_model(
     files = {path: file}
     fitted = fitted_in(scenario, run)
     if onnx:
-        files[path.with_suffix(".onnx")] = served(scenario, run, file, fitted)
+        files[path.with_suffix(".onnx")] = as_onnx(scenario, run, file, fitted)
     described = preprocessing(fitted) if fitted else None
     _write(files, source, copy_for, node, signer, described)
     if entry is not None:

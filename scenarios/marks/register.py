@@ -21,7 +21,7 @@ from tclearn.ledger.storage.durability import open_regular, replace_file
 
 from ..runs.models import RecordedModel
 from .errors import MarkError
-from .statements import STATEMENT_SIZE_MAX, checked, stated
+from .statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement
 
 MARKS_FOLDER: Final = "marks"
 """The folder of a run that contains the register and the fingerprint key."""
@@ -81,7 +81,7 @@ def register(
         "key": entry.key,
         "height": entry.height,
     }
-    line = stated(_KIND, {"model": entry.model}, said, node, key)
+    line = sign_statement(_KIND, {"model": entry.model}, said, node, key)
     path = run / MARKS_FOLDER / REGISTER_FILE
     try:
         path.parent.mkdir(exist_ok=True)
@@ -113,7 +113,7 @@ def _read(run: Path, source: RecordedModel) -> tuple[tuple[Registration, ...], b
 def _registration(
     line: bytes, number: int, previous: Digest, source: RecordedModel
 ) -> Registration:
-    _, subject, said = checked(line, _KIND, source.keys)
+    _, subject, said = verify_statement(line, _KIND, source.keys)
     if said.get("previous") != previous.hex() or said.get("number") != number:
         raise MarkError("an earlier line was changed, added or removed")
     role, name, key, height = (said.get(each) for each in ("role", "name", "key", "height"))

@@ -25,7 +25,7 @@ def fitted_in(scenario: Scenario, run: Path) -> Fitted | None:
     return None if there is None else fitted_by(there, stream_seed(scenario.seed, "cohort"))
 
 
-def served(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) -> bytes:
+def as_onnx(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) -> bytes:
     """Return a model of a run as ONNX, beginning with its preprocessing if that is known.
 
     Raises:

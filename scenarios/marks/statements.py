@@ -23,7 +23,7 @@ _PAYLOAD_TYPE: Final = "application/vnd.in-toto+json"
 _STATEMENT_TYPE: Final = "https://in-toto.io/Statement/v1"
 
 
-def stated(
+def sign_statement(
     kind: str,
     subject: Mapping[str, str],
     predicate: Mapping[str, Any],
@@ -58,7 +58,7 @@ def stated(
     return line
 
 
-def checked(
+def verify_statement(
     data: bytes, kind: str, keys: Mapping[NodeId, PublicKey]
 ) -> tuple[NodeId, Mapping[str, str], Mapping[str, Any]]:
     """Verify a statement of the given kind; return its signer, subject and predicate.

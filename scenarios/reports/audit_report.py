@@ -138,7 +138,7 @@ def checked(report: AuditReport) -> Iterator[str]:
         yield f"replay: {', '.join(words)}"
 
 
-def passed_over(report: AuditReport) -> Iterator[str]:
+def ignored_files(report: AuditReport) -> Iterator[str]:
     """A sentence that names the foreign files in the ledger's folders."""
     names = report.passed_over
     if names:
@@ -187,7 +187,7 @@ def _sections(report: AuditReport, place: Place) -> Iterator[tuple[str, Sequence
     yield "Convicted", faulty or ["The audited files prove no hospital faulty."]
     levels = "; ".join(words for level, words in _LEVELS.items() if level <= report.level)
     head, *rows = coverage(report)
-    parts: list[Part] = [*checked(report), *passed_over(report), Table(head, rows)]
+    parts: list[Part] = [*checked(report), *ignored_files(report), Table(head, rows)]
     yield "Checks", [f"Requested: {levels}.", *parts]
     yield "Findings", [_list(tuple(found(report, place)))]
     yield "Not ruled out by this audit", [_list(report.not_ruled_out)]

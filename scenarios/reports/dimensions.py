@@ -8,6 +8,7 @@ measured. A value describes this run; it proves no security.
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from ..text.words import percent_of_one
 from .measured import Measured, is_post_quantum
 
 Number = int | float | str
@@ -130,9 +131,9 @@ def _verifiability(measured: Measured) -> Dimension:
     proven_count = min(recorded.proven_count, checked)
     proven = proven_count / recorded.update_count if recorded.update_count else 0.0
     sentence = (
-        f"an audit of the files verifies the chain, signatures and certificates of {sound:.0%} of "
-        f"{records} blocks, and the norm proofs of {proven_count} of {recorded.update_count} "
-        "updates"
+        "an audit of the files verifies the chain, signatures and certificates of "
+        f"{percent_of_one(sound, 0)} of {records} blocks, and the norm proofs of "
+        f"{proven_count} of {recorded.update_count} updates"
     )
     inputs = (
         ("records", records),
@@ -184,7 +185,7 @@ def _of_bytes(
         size, clear = wire.sent, wire.readable_later if later else wire.readable
         why = f" (tried on every message{' with the X25519 private keys' if later else ''})"
     elif clear < size:
-        clear = size if later and not measured.seal_lasts else clear
+        clear = size if later and not measured.post_quantum_transport else clear
         why = " (this follows from `protection.transport`; the run did not measure it)"
     said = sentence.format(clear=f"{clear:,}", size=f"{size:,}", why=why)
     return Dimension(name, 1 - clear / size, formula, (("bytes sent", size), (read, clear)), said)

@@ -108,7 +108,7 @@ class Measured:
     """Whether hospitals spent time on the homomorphic encryption of updates."""
     wire: WireBytes | None = None
     """The data that an eavesdropper read from encrypted messages; None if not measured."""
-    seal_lasts: bool = True
+    post_quantum_transport: bool = True
     """Whether the transport encryption, if any, is post-quantum."""
 
     @property
@@ -142,7 +142,7 @@ def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) ->
         busy_us=busy_us,
         encrypts_updates=traffic is not None and "encrypt" in set(run.stages["stage"]),
         wire=run.facts.wire,
-        seal_lasts=protection is None or protection.transport != "classical",
+        post_quantum_transport=protection is None or protection.transport != "classical",
     )
 
 

@@ -12,8 +12,7 @@ from typing import Literal
 from tclearn.ledger.audit import Judgement
 
 from ..runs.norm_proofs import rule_words
-from ..scenario.units import PPM
-from ..text.words import duration, size
+from ..text.words import duration, percent, percent_of_one, size
 from .measured import LedgerCounts, Measured
 
 Cover = Literal["covered", "partly", "uncovered"]
@@ -157,7 +156,9 @@ def _robustness(measured: Measured) -> tuple[Check, ...]:
         Check(
             "traffic is encrypted",
             clear == 0,
-            "not measured" if clear is None else f"{clear:.0%} of the bytes sent are readable",
+            "not measured"
+            if clear is None
+            else f"{percent_of_one(clear, 0)} of the bytes sent are readable",
         ),
     )
 
@@ -186,7 +187,9 @@ def _privacy(measured: Measured) -> tuple[Check, ...]:
         Check(
             "models and updates are encrypted in transit",
             clear == 0,
-            "not measured" if clear is None else f"{clear:.0%} of their bytes are plaintext",
+            "not measured"
+            if clear is None
+            else f"{percent_of_one(clear, 0)} of their bytes are plaintext",
         ),
         Check(
             "the update of a single hospital is hidden",
@@ -257,8 +260,8 @@ def _evenness(recorded: LedgerCounts | None, tolerated_loss_ppm: int) -> Check:
     worst = min(scores, key=lambda node: (scores[node], node))
     mean = sum(scores.values()) / len(scores)
     found = (
-        f"worst on its own L: {worst} with {scores[worst] / PPM:.1%}, mean {mean / PPM:.1%}, "
-        f"tolerated {tolerated_loss_ppm / PPM:.1%} less"
+        f"worst on its own L: {worst} with {percent(scores[worst])}, mean {percent(mean)}, "
+        f"tolerated {percent(tolerated_loss_ppm)} less"
     )
     return Check(asks, scores[worst] >= mean - tolerated_loss_ppm, found)
 

@@ -38,7 +38,7 @@ def learning_charts(run: RunResult) -> Iterator[Part]:
 
 
 def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
-    lines = [_in_force(run, rounds)]
+    lines = [_current_scores(run, rounds)]
     for kind, (name, role) in _TYPES.items():
         chosen = rounds[(rounds["type"] == kind) & rounds["global_score"].notna()]
         lines.append(
@@ -68,7 +68,7 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
     )
 
 
-def _in_force(run: RunResult, rounds: "pd.DataFrame") -> Line:
+def _current_scores(run: RunResult, rounds: "pd.DataFrame") -> Line:
     """The score of the current model after each round, starting with the initial model."""
     score = run.facts.global_score
     now = None if score is None else score.first

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from ..text.parts import Role, Span, Table
+from ..text.words import percent_of_one
 from .chart import BarChart, Bars, ChartAxis
 from .dimensions import Dimension, dimensions
 from .measured import Measured
@@ -72,4 +73,4 @@ def _check(check: Check) -> str:
 
 
 def _share(value: float | None) -> str:
-    return "not measured" if value is None else f"{value:.0%}"
+    return "not measured" if value is None else percent_of_one(value, 0)

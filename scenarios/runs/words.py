@@ -9,7 +9,7 @@ from ..scenario.load import brings_code
 from ..scenario.scenario import Scenario
 from ..scenario.withdrawals import without_ids
 from ..text.parts import Facts, Part, bold
-from ..text.words import percent, plural, seconds, size
+from ..text.words import percent, percent_of_one, plural, seconds, size
 from .defences import defence_rows
 from .dosing import dosing_rows
 from .drill import drill_rows, read_only_words
@@ -63,7 +63,7 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
     if facts.proofs is not None:
         yield from proof_rows(facts.proofs)
     if facts.screening is not None:
-        told = f"{facts.screening.same_class:.1%} classified as in plaintext"
+        told = f"{percent_of_one(facts.screening.same_class)} classified as in plaintext"
         yield "screened", f"{facts.screening.patients} patients under encryption, {told}"
         yield from facts.screening.diagnoses.rows() if facts.screening.diagnoses else ()
     if facts.test_score is not None:

@@ -19,9 +19,9 @@ from tclearn.ledger.storage.durability import open_regular
 
 from ..errors import MisfitError, ScenarioError, shown
 from .checks import Path as YamlPath
+from .error_messages import Grammar, default_at, sentences
 from .fields import kind_of
 from .own_names import file_part
-from .sentences import Grammar, default_at, sentences
 from .withdrawals import without_ids
 from .yaml_places import DEPTH_MAX, Tree, dotted, read_yaml
 
@@ -31,7 +31,7 @@ DOCUMENT_SIZE_MAX: Final = 4 * 2**20
 ERRORS_MAX: Final = 10
 """The most errors that are reported at once."""
 
-AS_IT_IS: Final = frozenset({"arguments", "description"})
+VERBATIM_KEYS: Final = frozenset({"arguments", "description"})
 """Keys whose text is not normalised, because it is meant for user code or for readers."""
 
 OVERRIDES_MAX: Final = 1000
@@ -331,8 +331,8 @@ def _located(folder: Path, value: str) -> Path:
 
 
 def _formed(key: object, value: Tree) -> Tree:
-    """Normalise the text in a value, except paths and the keys in `AS_IT_IS`."""
-    if key in AS_IT_IS:
+    """Normalise the text in a value, except paths and the keys in `VERBATIM_KEYS`."""
+    if key in VERBATIM_KEYS:
         return value
     if isinstance(value, dict):
         return {name: _formed(name, each) for name, each in value.items()}

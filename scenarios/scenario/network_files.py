@@ -16,7 +16,7 @@ from xml.etree import ElementTree
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.text import folded
 
-from ..errors import ScenarioError, shown
+from ..errors import ScenarioError, shown, suggestion
 from . import units
 from .checks import Path as YamlPath
 from .delay_files import read_delays
@@ -187,8 +187,7 @@ def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict
         names[node] = hospital_name(name) if is_site else name
     for node, name in names.items():
         if name not in hospitals:
-            near = get_close_matches(name, hospitals, n=1)
-            advice = f"; did you mean '{near[0]}'?" if near else ""
+            advice = suggestion(name, hospitals)
             raise ScenarioError(
                 f"{path}: node '{shown(str(node))}': unknown hospital '{shown(name)}'{advice}"
             )

@@ -16,8 +16,8 @@ from pydantic import ValidationError
 from ..errors import LeftOutWarning, shown
 from .checks import Path as YamlPath
 from .document import Document, at, keep_places
+from .error_messages import Grammar, sentences
 from .scenario import Scenario
-from .sentences import Grammar, sentences
 from .tags import hospitals_of, name_positions, name_tagged
 from .yaml_places import Tree
 

@@ -4,6 +4,8 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from ..text.words import percent_of_one
+
 
 @dataclass(slots=True)
 class Costs:
@@ -49,7 +51,7 @@ class Diagnoses:
 
 
 def _rate(wrong: int, count: int, what: str) -> str:
-    return f"{1 - wrong / count:.1%}: {wrong} of {count} {what}" if count else "-"
+    return f"{percent_of_one(1 - wrong / count)}: {wrong} of {count} {what}" if count else "-"
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,19 +5,23 @@ Files of nodes are recognised by their structure: stellarbeat's and MobileCoin's
 Other text fields are kept as attributes, and the rest is ignored.
 """
 
+import json
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, Never, TypeAlias
 
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.text import formed
 
 from ..errors import shown
+from ..scenario.document import read_file
 from .errors import TrustError
 from .graph import ORGANISATION, TrustGraph, TrustNode
 from .quorum_sets import NamedSetReader, NestedSetReader, expect_list, expect_name, expect_object
-from .read_json import read_json
+
+FILE_SIZE_MAX: Final = 16 * 2**20
+"""The largest file, in bytes."""
 
 NODES_MAX: Final = 10_000
 """The most nodes of a file."""
@@ -35,7 +39,7 @@ def read_trust_file(path: Path) -> TrustGraph:
     Raises:
         TrustError: The file is not a trust graph.
     """
-    tree = read_json(path)
+    tree = _read_json(path)
     if isinstance(tree, dict) and "qsets" in tree:
         return _named(tree, path)
     entries = tree.get("nodes") if isinstance(tree, dict) else tree
@@ -54,7 +58,7 @@ def read_organisations(path: Path) -> dict[NodeId, str]:
         TrustError: The file is not such a list, or a node is in two organisations.
     """
     owners: dict[NodeId, str] = {}
-    for number, entry in enumerate(expect_list(read_json(path), str(path))):
+    for number, entry in enumerate(expect_list(_read_json(path), str(path))):
         place = f"{path}: organisation {number}"
         fields = expect_object(entry, place)
         name = expect_name(fields.get("name") or fields.get("id"), f"{place}: name")
@@ -126,3 +130,51 @@ def _member(node: NodeId, fields: dict[str, Any]) -> TrustNode:
         kept.setdefault(ORGANISATION, owner)
     name = kept.get("name") or kept.get("alias") or str(node)
     return TrustNode(node, name, kept)
+
+
+def _read_json(path: Path) -> Any:
+    """Read JSON strictly: limited size and depth, no duplicate keys, no NaN.
+
+    Raises:
+        ScenarioError: The file cannot be read, or (as a `TrustError`) is not strict JSON.
+    """
+    text = read_file(path, str(path), FILE_SIZE_MAX)
+    try:
+        return json.loads(text, object_pairs_hook=_once, parse_constant=_refused)
+    except json.JSONDecodeError as error:
+        place = f"{path}:{error.lineno}:{error.colno}"
+        raise TrustError(f"{place}: expected JSON; {_cause(error)}") from None
+    except RecursionError:
+        raise TrustError(f"{path}: expected less deeply nested lists and objects") from None
+    except _KeyTwiceError as error:
+        raise TrustError(f"{path}: expected each key once, found {error} twice") from None
+    except ValueError as error:  # NaN, or a number of too many digits
+        raise TrustError(f"{path}: expected plain numbers; {error}") from None
+
+
+def _cause(error: json.JSONDecodeError) -> str:
+    before, rest = error.doc[: error.pos].rstrip(), error.doc[error.pos :]
+    if rest.startswith(("//", "/*", "#", "```")):
+        return "remove the comment or code fence"
+    if before.endswith(",") and rest.startswith(("]", "}")):
+        return "remove the comma before this bracket"
+    return error.msg if error.doc.strip() else "the file is empty"
+
+
+class _KeyTwiceError(Exception):
+    """An object has a duplicate key."""
+
+
+def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    found = dict(pairs)
+    if len(found) < len(pairs):
+        seen: set[str] = set()
+        for key, _ in pairs:
+            if key in seen:
+                raise _KeyTwiceError(f"'{shown(key)}'")
+            seen.add(key)
+    return found
+
+
+def _refused(text: str) -> Never:
+    raise ValueError(f"found {text}")

@@ -8,6 +8,7 @@ from typing import Any, Final
 from tclearn.consensus.quorums.analysis import Family, Minimum
 from tclearn.crypto.keys.identity import NodeId, natural
 
+from ..text.words import percent_of_one, plural
 from .report import QuorumAnalysis, QuorumAnswer
 
 SETS_MAX: Final = 5
@@ -118,7 +119,7 @@ def as_json(report: QuorumAnalysis) -> dict[str, Any]:
 
 def _size(report: QuorumAnalysis) -> str:
     return (
-        f"{report.graph.source}: {_nodes(len(report.graph.members))},"
+        f"{report.graph.source}: {plural(len(report.graph.members), 'node')},"
         f" {len(report.satisfiable)} of them in some quorum, {len(report.core)} in the core."
     )
 
@@ -143,7 +144,7 @@ def _smallest(found: Minimum, count: int, names: Names, deed: str) -> str:
         return f"Fewer than {found.lower} cannot {deed}; the exact number is undecided."
     if not found.members:
         return f"No node has to act to {deed}: it has happened already."
-    share = f"{100 * len(found.members) / count:.0f} %"
+    share = percent_of_one(len(found.members) / count, 0)
     who = f"{len(found.members)} of these {count} ({share}) can {deed}"
     example = _list(found.members, names)
     if found.proved:
@@ -156,9 +157,9 @@ def _minimum(begin: str, found: Minimum, count: int, names: Names) -> str:
     if found.members is None:
         return f"{begin} at least {found.lower} nodes; the exact number is undecided."
     exact = "" if found.proved else f" at most (at least {found.lower})"
-    share = f"{100 * len(found.members) / count:.0f} %"
+    share = percent_of_one(len(found.members) / count, 0)
     return (
-        f"{begin} {_nodes(len(found.members))}{exact}, {share} of the core:"
+        f"{begin} {plural(len(found.members), 'node')}{exact}, {share} of the core:"
         f" {_list(found.members, names)}."
     )
 
@@ -166,7 +167,7 @@ def _minimum(begin: str, found: Minimum, count: int, names: Names) -> str:
 def _top_tier(report: QuorumAnalysis, names: Names) -> str:
     least = "" if report.quorums.complete else "at least "
     tier = report.top_tier
-    return f"The top tier has {least}{_nodes(len(tier))}: {_list(tier, names)}."
+    return f"The top tier has {least}{plural(len(tier), 'node')}: {_list(tier, names)}."
 
 
 def _family(title: str, family: Family, names: Names) -> str:
@@ -197,10 +198,6 @@ def _merged(report: QuorumAnalysis) -> list[str]:
         _family("Groups that can halt the rest by failing", found.blocking, itself),
         _family("Groups that can split the rest by lying", found.splitting, itself),
     ]
-
-
-def _nodes(count: int) -> str:
-    return "1 node" if count == 1 else f"{count} nodes"
 
 
 def _list(nodes: Iterable[NodeId], names: Names) -> str:

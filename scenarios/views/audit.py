@@ -12,7 +12,7 @@ from tclearn.ledger.evidence.judgement import Conviction
 from tclearn.ledger.format.checkpoint import format_note
 from tclearn.ledger.transparency.anchor import Anchor
 
-from ..reports.audit_report import Place, checked, convicted, coverage, found, passed_over
+from ..reports.audit_report import Place, checked, convicted, coverage, found, ignored_files
 from ..text.parts import Facts, Output, Part, Span, Table, bad, good, unsure
 from ..text.shell import command_line, shell_word
 from ..text.words import plural, short_digest
@@ -64,7 +64,7 @@ def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
     yield from checked(report)
     for sentence in found(report, place):
         yield bad("finding"), f" {sentence}"
-    yield from passed_over(report)
+    yield from ignored_files(report)
     if charged := tuple(convicted(report, place)):
         yield from ("", "convicted:")
     for sentence, command in charged:

@@ -10,8 +10,8 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from ..scenario.yaml_places import as_yaml
 from ..text.parts import Output
 from ..text.words import plural
-from ..trust.chances import chance_sentence, chances_of
 from ..trust.graph import TrustGraph
+from ..trust.probabilities import failure_probabilities, probability_sentence
 from ..trust.report import QuorumAnalysis, QuorumAnswer
 from ..trust.suggest import QuorumDesign, Suggestion
 from ..trust.words import answer_json, answered, sentences
@@ -39,8 +39,8 @@ def analysis_output(
     report: QuorumAnalysis, probability: float | None = None, written: Sequence[str] = ()
 ) -> Output:
     """Show an analysis; with a failure probability per node, also that of a halt or a split."""
-    chances = () if probability is None else chances_of(report, probability)
-    lines = [*"\n".join(sentences(report)).split("\n"), *map(chance_sentence, chances)]
+    chances = () if probability is None else failure_probabilities(report, probability)
+    lines = [*"\n".join(sentences(report)).split("\n"), *map(probability_sentence, chances)]
     if not report.complete:
         lines += [f"A solver would help: {advice}." for advice in missing_solvers()]
     more = {"chances": list(map(asdict, chances))} if chances else {}

@@ -5,7 +5,7 @@ from typing import Any
 
 from ..screening.result import Screening
 from ..text.parts import Facts, Output, Part, Table
-from ..text.words import size
+from ..text.words import percent_of_one, size
 
 
 def screening_output(title: str, found: Screening, more: Mapping[str, Any]) -> Output:
@@ -14,8 +14,8 @@ def screening_output(title: str, found: Screening, more: Mapping[str, Any]) -> O
     sizes = (costs.record_bytes, costs.model_bytes, costs.score_bytes)
     facts = [
         *(found.diagnoses.rows() if found.diagnoses else ()),
-        ("same class as in plaintext", f"{found.same_class:.1%}"),
-        ("same as the trained model", f"{found.same_as_learned:.1%}"),
+        ("same class as in plaintext", percent_of_one(found.same_class)),
+        ("same as the trained model", percent_of_one(found.same_as_learned)),
         ("AUC trained, encrypted", f"{_area(found.auc_learned)}, {_area(found.auc_encrypted)}"),
         ("largest error of a score", f"{found.worst_error:.1e}"),
         ("patient, researcher, cloud", _ms(costs.patient_ms, costs.researcher_ms, costs.cloud_ms)),
@@ -42,7 +42,7 @@ def _vaults(years: Mapping[str, Any]) -> Iterator[str]:
         f" far: {years['results']} scores"
     )
     yield (
-        f"same class as in plaintext {years['same_class']:.1%}, largest error"
+        f"same class as in plaintext {percent_of_one(years['same_class'])}, largest error"
         f" {years['worst_error']:.1e}; {_ms(years['screening_ms'])} for all visits of one person;"
         f" {size(years['visit_bytes'])} per visit, {size(years['model_bytes'])} per model"
     )

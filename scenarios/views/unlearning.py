@@ -11,7 +11,7 @@ from ..studies.unlearning import (
     UnlearningResult,
 )
 from ..text.parts import Facts, Output, Table
-from ..text.words import percent
+from ..text.words import percent, percent_of_one
 
 _LIMIT = (
     "An attack that finds nothing does not show that the patients are gone from a model: a "
@@ -25,7 +25,13 @@ def unlearning_output(result: UnlearningResult) -> Output:
         f"Membership inference by loss: {result.patients} withdrawn patients over {result.seeds} "
         "seeds, against patients of T. An AUC of 0.5 is chance."
     )
-    columns = ("model", "on T", "AUC", "above retrained", f"{100 * CONFIDENCE:.0f} % interval")
+    columns = (
+        "model",
+        "on T",
+        "AUC",
+        "above retrained",
+        f"{percent_of_one(CONFIDENCE, 0)} interval",
+    )
     table = Table(columns, [_row(*each) for each in result.models.items()])
     verdicts = [
         (name, _verdict(each.excess)) for name, each in result.models.items() if name != RETRAINED
@@ -45,5 +51,6 @@ def _verdict(excess: AttackExcess | None) -> str:
         return "no interval: all seeds gave the same difference; raise --seeds"
     found = "the attack finds withdrawn patients" if excess.low > 0 else "nothing found"
     return (
-        f"{found}; smallest detectable effect {excess.detectable:.4f} (power {100 * POWER:.0f} %)"
+        f"{found}; smallest detectable effect {excess.detectable:.4f} (power "
+        f"{percent_of_one(POWER, 0)})"
     )

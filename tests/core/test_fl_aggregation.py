@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tclearn.fl.aggregation import rules
-from tclearn.fl.aggregation.registry import RULES, Setting, check_chain, combined
+from tclearn.fl.aggregation.rules import RULES, Setting, check_chain, combined
 from tclearn.fl.aggregation.sorting import sorted_columns
 from tclearn.fl.errors import SpecError
 from tests.places import SHARED, needs

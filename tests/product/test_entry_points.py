@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 import tclearn as api
-from tclearn.scenarios.scenario import document
+from tclearn.scenarios.scenario import document, source
 from tclearn.scenarios.scenario.source import given_document
 from tests.product.program import one_object, tclearn
 from tests.system.studies import RATES
@@ -22,16 +22,26 @@ MISFIT = "scenario: x\nhospitals: 900\n"
         ("run", "scenario: x\nround: 3\n", "x.yaml:2: round: unknown key"),
         ("study", "scenario: x\n", "x.yaml is a scenario"),
         ("data split", MISFIT, "x.yaml:2: hospitals"),
+        ("data check", "scenario: x\n", "breast-cancer"),
+        ("quorums", "scenario: x\n", "share a node"),
+        ("explore --limit 1", "scenario: x\n", "guided run"),
+        ("calibrate --runs 2", MISFIT, "hospitals"),
+        ("unlearning", "scenario: x\n", "withdraw"),
+        ("run", "scenario: x\nrounds: 1\nsignature: Ed25519\n", "as expected"),
+        ("study --workers 1 --set replications=1", RATES, "2 replications"),
     ],
     ids=lambda value: value[:12],
 )
-def test_a_file_is_parsed_once(tmp_path, monkeypatch, command, text, said):
+def test_a_file_is_read_and_parsed_once(tmp_path, monkeypatch, command, text, said):
     parsed, parse = [], document.read_yaml
     monkeypatch.setattr(document, "read_yaml", lambda *args: parsed.append(args[0]) or parse(*args))
+    read, load = [], source.read_file
+    monkeypatch.setattr(source, "read_file", lambda *args: read.append(args[1]) or load(*args))
     (tmp_path / "x.yaml").write_text(text)
     done = tclearn(*command.split(), "x.yaml", cwd=tmp_path)
     assert said in done.stdout + done.stderr
-    assert parsed.count(text) == 1
+    assert read == ["x.yaml"]
+    assert [each for each in parsed if "\n" in each] == [text]  # an override is one line
 
 
 def test_a_study_from_python_is_the_study_of_the_command(tmp_path, monkeypatch):

@@ -19,9 +19,9 @@ from tclearn.scenarios.agreement.trial import Trial
 from tclearn.scenarios.scenario.load import parse
 from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
 from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.trust.chances import chances_of, containing
 from tclearn.scenarios.trust.core_scenario import core_scenario
 from tclearn.scenarios.trust.files import read_trust_file
+from tclearn.scenarios.trust.probabilities import containing, failure_probabilities
 from tclearn.scenarios.trust.report import analyse
 from tests.core.fbas_random import network
 from tests.places import SHARED, needs
@@ -53,7 +53,7 @@ def core_of(path: Path) -> Scenario:
 @needs(NETWORKS)
 def test_a_real_network_is_halted_and_split_as_often_as_its_scenario() -> None:
     report = analyse(read_trust_file(SNAPSHOTS[1]), lambda: never)
-    (found,) = chances_of(report, 0.01)
+    (found,) = failure_probabilities(report, 0.01)
     assert found.exact
     assert found.halted == pytest.approx(9.254e-10, rel=1e-3)
     assert found.split == pytest.approx(8.382e-4, rel=1e-3)

@@ -39,7 +39,7 @@ from tclearn.scenarios.adversaries import (
 )
 from tclearn.scenarios.adversaries.conduct import faulty_hospitals
 from tclearn.scenarios.scenario.faults.base import BaseFault
-from tclearn.scenarios.scenario.faults.equivocation import exchange_of, turned
+from tclearn.scenarios.scenario.faults.equivocation import exchange_of, exchanged
 from tclearn.scenarios.scenario.scenario import Scenario
 from tests.system.trials import faults, names
 
@@ -81,13 +81,13 @@ def test_every_kind_of_statement_stands_in_these_tests() -> None:
 @pytest.mark.parametrize("statement", STATEMENTS, ids=lambda each: KINDS[type(each)])
 def test_the_second_face_is_sane_and_turns_back(statement: Statement) -> None:
     exchange = exchange_of(VALUES)
-    second = turned(statement, exchange)
+    second = exchanged(statement, exchange)
     assert type(second) is type(statement)
     assert second.slot == statement.slot
     if isinstance(second, Nominate | Prepare | Confirm | Externalized):
         assert malformed(second) is None
     if not isinstance(statement, Proposal | Prepare):
-        assert turned(second, exchange) == statement
+        assert exchanged(second, exchange) == statement
 
 
 @pytest.mark.parametrize(
@@ -100,12 +100,12 @@ def test_the_second_face_is_sane_and_turns_back(statement: Statement) -> None:
     ids=lambda each: KINDS[type(each)],
 )
 def test_two_faces_convict(statement: Statement) -> None:
-    assert contradiction(statement, turned(statement, exchange_of(VALUES))) is not None
+    assert contradiction(statement, exchanged(statement, exchange_of(VALUES))) is not None
 
 
 def test_where_only_one_value_is_known_there_is_no_second_face() -> None:
     assert exchange_of((A,)) == {}
-    assert turned(Vote(1, A), exchange_of(())) == Vote(1, A)
+    assert exchanged(Vote(1, A), exchange_of(())) == Vote(1, A)
     assert exchange_of((A, B, ABSENT)) == {A: B, B: A, ABSENT: A}
 
 
@@ -302,7 +302,7 @@ def test_a_split_is_alone_with_the_network() -> None:
 
 def test_a_lie_stands_once_for_each_hospital() -> None:
     bias = {"kind": "bias", "hospital": "hospital-1", "verdict": "accept"}
-    assert "'hospital-1' has a bias already" in broken(bias, bias)
+    assert "'hospital-1' already has a bias" in broken(bias, bias)
 
 
 def test_a_new_fault_is_one_class() -> None:

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.aggregation.registry import Setting, check_chain, combined
+from tclearn.fl.aggregation.rules import Setting, check_chain, combined
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.cohort import Samples
 from tclearn.fl.collusion import AttackerKnowledge

@@ -6,11 +6,11 @@ import pytest
 from pydantic import ValidationError
 
 from tclearn.scenarios.errors import ScenarioError
+from tclearn.scenarios.scenario.error_messages import sentences
 from tclearn.scenarios.scenario.faults import Crash, Partition, SignFlip, Twin, hospital_of, twin_of
 from tclearn.scenarios.scenario.load import json_schema, parse
 from tclearn.scenarios.scenario.network import Constant, Lognormal
 from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.scenario.sentences import sentences
 from tclearn.scenarios.scenario.yaml_places import dotted
 
 

@@ -43,7 +43,7 @@ def export_model(
 ) -> Output:
     """Export the model of a run with a signed provenance statement (its card)."""
     from ...marks import models
-    from ...marks.handout import card_of
+    from ...marks.cards import card_of
     from ...views.marks import input_facts
 
     path = out or Path(f"{run.resolve().name}{f'-{member}' if member else ''}.safetensors")
@@ -85,8 +85,8 @@ def check_model(model: ModelArgument, genesis: GenesisOption) -> Output:
     from tclearn.ledger.evidence.reading import read_genesis_file
     from tclearn.ledger.format.block import core_hash
 
+    from ...marks.cards import verified_card
     from ...marks.errors import CardError
-    from ...marks.handout import verified_card
 
     block = read_genesis_file(genesis)
     try:

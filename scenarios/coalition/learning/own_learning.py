@@ -20,7 +20,7 @@ from typing import Any, Final
 import numpy as np
 import torch
 
-from tclearn.fl.aggregation.registry import Rule, Setting
+from tclearn.fl.aggregation.rules import Rule, Setting
 from tclearn.fl.attack import Attack, OnData, OnDelta, OnRound
 from tclearn.fl.cohort import Samples
 from tclearn.fl.collusion import AttackerKnowledge

@@ -13,7 +13,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ...agreement.properties import Property, Violation, invalid_decision, violation_of
 from ...runtime.nodes import unjudged
-from ...scenario.faults.equivocation import second_face
+from ...scenario.faults.equivocation import equivocated
 from ..system import VALUES, System, opening, value_digests
 from .features import Features, FeatureTable
 from .lies import Liars, Lies, proposals
@@ -198,7 +198,7 @@ class Execution:
                     return events
                 said = features.statement
                 if move.action is Action.FLIP:
-                    said = second_face(said, value_digests()[:2])
+                    said = equivocated(said, value_digests()[:2])
                 return receipts(self.liars.sign(said))
         return ()
 

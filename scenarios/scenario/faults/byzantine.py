@@ -3,7 +3,6 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
-from difflib import get_close_matches
 from typing import Annotated, Final, Literal, TypeAlias, get_args
 
 from pydantic import AfterValidator, Field, WithJsonSchema
@@ -22,7 +21,7 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ...errors import shown
+from ...errors import shown, suggestion
 from ..checks import Break, known_as, unknown_hospital
 from ..fields import (
     FractionPpm,
@@ -35,7 +34,7 @@ from ..own_code import own
 from ..own_names import checked_reference, is_own
 from ..units import PPM
 from .base import BaseFault, Delivery, FaultContext, distinct_names, hospital_of
-from .equivocation import second_face
+from .equivocation import equivocated
 from .mutation import ANY_FIELD, MUTABLE_FIELDS, mutated
 from .outages import Partition
 
@@ -113,13 +112,12 @@ class Equivocate(BaseFault):
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
         kinds = (kind_of(statement), "" if isinstance(statement, Verdict) else "statement")
         if delivery.second_half and self.what in kinds:
-            return second_face(delivery.original, delivery.values)
+            return equivocated(delivery.original, delivery.values)
         return statement
 
     def check(self, run: FaultContext) -> Iterator[Break]:
         if self.what not in SAID and not is_own(run.protocol):
-            near = get_close_matches(self.what, SAID, n=1)
-            advice = f"; did you mean '{near[0]}'?" if near else ""
+            advice = suggestion(self.what, SAID)
             wanted = f"expected one of {', '.join(SAID)}, found '{shown(self.what)}'"
             yield ("what",), wanted + advice
 

@@ -38,9 +38,9 @@ Exchange = Mapping[Digest, Digest]
 
 
 @lru_cache(_KEPT_MAX)
-def second_face(statement: Statement, values: tuple[Digest, ...]) -> Statement:
+def equivocated(statement: Statement, values: tuple[Digest, ...]) -> Statement:
     """The statement that the second half of the peers receives; one object for all of them."""
-    return turned(statement, exchange_of(values))
+    return exchanged(statement, exchange_of(values))
 
 
 def exchange_of(values: Sequence[Digest]) -> Exchange:
@@ -51,7 +51,7 @@ def exchange_of(values: Sequence[Digest]) -> Exchange:
     return {first: second, second: first} | dict.fromkeys(others, first)
 
 
-def turned(statement: Statement, exchange: Exchange) -> Statement:
+def exchanged(statement: Statement, exchange: Exchange) -> Statement:
     """The same statement about the exchanged values; a verdict is inverted."""
 
     def other(value: Digest) -> Digest:

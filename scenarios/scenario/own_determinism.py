@@ -70,7 +70,7 @@ _SEEDED: Final = frozenset({("random", "Random"), ("numpy.random", "default_rng"
 """Generators that are deterministic if they are given a seed."""
 
 
-class ChanceError(Exception):
+class NondeterminismError(Exception):
     """User code called a function that a replay could not repeat."""
 
 
@@ -106,7 +106,9 @@ def _repeatable(module: ModuleType) -> ModuleType:
 
 def _refusing(name: str) -> Callable[..., Any]:
     def refuse(*_: Any, **__: Any) -> Any:
-        raise ChanceError(f"{name} gives a new result in every replay; use random.Random(seed)")
+        raise NondeterminismError(
+            f"{name} gives a new result in every replay; use random.Random(seed)"
+        )
 
     return refuse
 

@@ -7,12 +7,12 @@ models.
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from difflib import get_close_matches
 from typing import Any, Final, TypeAlias
 
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
+from ..errors import suggestion
 from .checks import Break, Path
 from .fields import kind_of
 
@@ -48,9 +48,7 @@ def default_at(path: Path, grammar: Grammar) -> object:
 
 
 def _unknown_key(key: str, known: list[str]) -> str:
-    near = get_close_matches(key, known, n=1)
-    advice = f"did you mean '{near[0]}'?" if near else f"known names: {', '.join(known)}"
-    return f"unknown key; {advice}"
+    return "unknown key" + (suggestion(key, known) or f"; known names: {', '.join(known)}")
 
 
 def _known_keys(path: Path, loc: Path, grammar: Grammar) -> list[str]:
@@ -87,8 +85,7 @@ def _one_of(known: list[str]) -> str:
 
 
 def _not_one_of(known: list[str], found: object) -> str:
-    near = get_close_matches(found, known, n=1) if isinstance(found, str) else []
-    advice = f"; did you mean '{near[0]}'?" if near else ""
+    advice = suggestion(found, known) if isinstance(found, str) else ""
     return f"expected {_one_of(known)}, found {kind_of(found)}{advice}"
 
 

@@ -22,7 +22,7 @@ from tclearn.ledger.storage.durability import read_regular
 
 from ..runs.models import RecordedModel, voting_keys
 from .errors import CardError, MarkError
-from .statements import STATEMENT_SIZE_MAX, checked, stated
+from .statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement
 
 CARD_KIND: Final = "urn:tclearn:model-card:v1"
 CARD_SUFFIX: Final = ".card.json"
@@ -76,7 +76,7 @@ def card(
         "preprocessing": preprocessing,
     }
     digests = {name: sha256(file).hex() for name, file in files.items()}
-    return stated(CARD_KIND, digests, said, node, key)
+    return sign_statement(CARD_KIND, digests, said, node, key)
 
 
 def load(path: Path) -> SuspectModel:
@@ -121,7 +121,7 @@ def verified_card(path: Path, chain: ChainState) -> Card:
             "writes both"
         ) from None
     try:
-        signer, subject, said = checked(data, CARD_KIND, voting_keys(chain))
+        signer, subject, said = verify_statement(data, CARD_KIND, voting_keys(chain))
     except MarkError as error:
         raise CardError(f"{place}: {error}") from None
     if said.get("chain") != chain.chain_id.hex():

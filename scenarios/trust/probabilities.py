@@ -33,7 +33,7 @@ class FailureProbabilities:
     """Whether all minimal sets are known; otherwise both values are lower bounds."""
 
 
-def chances_of(report: QuorumAnalysis, each: float) -> tuple[FailureProbabilities, ...]:
+def failure_probabilities(report: QuorumAnalysis, each: float) -> tuple[FailureProbabilities, ...]:
     """Return the risks if nodes, and groups if any, are faulty with probability `each`."""
     families = [("node", report.blocking_sets, report.splitting_sets)]
     if report.merged is not None:
@@ -50,7 +50,7 @@ def chances_of(report: QuorumAnalysis, each: float) -> tuple[FailureProbabilitie
     )
 
 
-def chance_sentence(found: FailureProbabilities) -> str:
+def probability_sentence(found: FailureProbabilities) -> str:
     """Describe the probabilities in one sentence."""
     least = "" if found.exact else "at least "
     halted, split = (f"{least}{in_percent(each)}" for each in (found.halted, found.split))
