@@ -1,8 +1,8 @@
 """Privacy accounting by Google's library: the noise for a target epsilon, and the loss spent.
 
-The only importer of dp-accounting. Epsilon is what the privacy loss distribution of sampled
-Gaussian noise gives (Koskela, Jälkö and Honkela, "Computing tight differential privacy guarantees
-using FFT", 2020), for a row, or a hospital, that is present or contributes zero.
+The only importer of dp-accounting. Epsilon follows from the privacy loss distribution of sampled
+Gaussian noise (Koskela, Jälkö and Honkela, "Computing tight differential privacy guarantees using
+FFT", 2020), for a row, or a hospital, that is present or contributes zero.
 """
 
 from __future__ import annotations
@@ -21,22 +21,22 @@ if TYPE_CHECKING:
     import dp_accounting
 
 _INTERVAL: Final = 1e-3
-"""The grid of losses; rounding goes against us, and moves the fifth digit."""
+"""The grid of losses; rounding is conservative, and affects the fifth digit."""
 _DIGITS: Final = 1000
-"""Noise and epsilon are rounded up to thousandths, so that all machines have the same."""
+"""Noise and epsilon are rounded up to thousandths, so that all machines agree."""
 GROUP_ROWS_MAX: Final = 100
 """The most rows of a patient for which `group_epsilon` computes a bound."""
 
 
 @cache
 def epsilon_of(noise: float, sampling: float, steps: int, delta: float) -> float:
-    """Return the epsilon that some noised sums give away, rounded up.
+    """Return the epsilon spent by `steps` noised sums, rounded up.
 
     Args:
-        noise: Deviation of the noise, over the largest part that one row, or hospital, can have.
-        sampling: The chance of each to be in a sum, 1 for certainty.
-        steps: How many sums.
-        delta: The chance that more is given away.
+        noise: The standard deviation of the noise, divided by the sensitivity of one row or
+            hospital.
+        sampling: The probability that a row or hospital is in a sum.
+        delta: The probability that the bound fails.
 
     Raises:
         SpecError: dp-accounting is not installed.
@@ -52,8 +52,8 @@ def group_epsilon(
 ) -> float | None:
     """Return the epsilon of a patient whose rows are sampled and clipped separately, rounded up.
 
-    The sensitivity of a step is the binomial number of the patient's rows in it. None stands for
-    too many rows or no finite bound; see `epsilon_of` for the other arguments.
+    The sensitivity of a step is the binomial number of the patient's rows in it. None means too
+    many rows or no finite bound; see `epsilon_of` for the other arguments.
     """
     if rows > GROUP_ROWS_MAX:
         return None
@@ -72,7 +72,7 @@ def group_epsilon(
 
 @cache
 def noise_for(epsilon: float, sampling: float, steps: int, delta: float) -> float:
-    """Return the least noise that keeps a promise; see `epsilon_of`.
+    """Return the smallest noise that achieves an epsilon; see `epsilon_of`.
 
     Raises:
         SpecError: dp-accounting is not installed.

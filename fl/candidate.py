@@ -12,7 +12,7 @@ from tclearn.crypto.tensors import tensor_digest
 
 @dataclass(frozen=True, slots=True)
 class ModelClaim:
-    """What the author says of the file; validation checks every word."""
+    """The author's claims about the file; validation checks all of them."""
 
     file_digest: Digest
     """SHA-256 of the file's bytes."""
@@ -29,7 +29,7 @@ class Candidate:
     file: bytes = field(repr=False)
     """The weights, a safetensors file."""
     claim: ModelClaim
-    """What its author says of the file."""
+    """Its author's claims about the file."""
 
 
 def claim_for(file: bytes, global_score_ppm: int) -> ModelClaim:

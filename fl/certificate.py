@@ -16,25 +16,22 @@ _MILLION = 1_000_000
 
 
 def reach(bound: float, updates: int, faulty: int) -> float:
-    """Return how far some authors can have moved the mean of bounded updates."""
+    """Return how far f authors can move the mean of bounded updates."""
     return 2 * faulty * bound / updates
 
 
 def certified(spec: ModelSpec, weights: Weights, samples: Samples, moved: float) -> int:
-    """Return the part of the samples, in millionths, told right by every model so near.
+    """Return the share of samples, in millionths, that every nearby model classifies correctly.
 
     For a wrong class k the margin of features x is (w_y - w_k) x + b_y - b_k. A move of the whole
     model by m changes it by at most sqrt(2) m |(x, 1)|.
 
     Args:
-        spec: The model, which is linear.
-        weights: Its weights.
-        samples: Whom it is measured on.
-        moved: How far another model may lie from it.
+        moved: The largest distance of a nearby model.
 
     Raises:
-        SpecError: It is not linear.
-        DataError: The samples are not made for this model.
+        SpecError: The model is not linear.
+        DataError: The samples do not fit this model.
     """
     if not spec.is_linear:
         raise SpecError("only linear models can be certified")

@@ -17,38 +17,39 @@ from .cohort import Samples
 from .model import ModelSpec
 
 STEPS = tuple(1.25**power for power in range(-20, 21))
-"""Lengths that `within` tries, as multiples of what is wanted, ascending: 1 % to 87 times."""
+"""The lengths that `within` tries, as multiples of its goal, ascending: 1 % to 87 times."""
 
 Passes = Callable[[torch.Tensor], torch.Tensor]
-"""Of each row of float32[k, n_params], handed in by all colluders: whether nobody refuses it."""
+"""Whether each row of float32[k, n_params] is accepted if all colluders submit it."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class AttackerKnowledge:
-    """What colluders know before they hand anything in."""
+    """The colluders' knowledge before they submit."""
 
     honest: torch.Tensor
-    """What the others hand in, float32[h, n_params]; perhaps nobody does."""
+    """The other hospitals' updates, float32[h, n_params]; h may be 0."""
     own: torch.Tensor
-    """What their own training makes, float32[c, n_params]."""
+    """The colluders' own trained updates, float32[c, n_params]."""
     passes: Passes
-    """The rules, which everybody can read."""
+    """The public acceptance rules."""
 
 
 def a_little(honest: torch.Tensor, deviations: float) -> torch.Tensor:
-    """Return the mean, shifted by so many standard deviations in each coordinate."""
+    """Return the mean, shifted by a number of standard deviations in each coordinate."""
     return honest.mean(0) - deviations * honest.std(0, correction=0)
 
 
 def inner_product(honest: torch.Tensor, factor: float) -> torch.Tensor:
-    """Return the mean turned around and enlarged."""
+    """Return the mean, reversed and scaled."""
     return -factor * honest.mean(0)
 
 
 def min_max(honest: torch.Tensor) -> torch.Tensor:
-    """Go from the mean against the deviations, no farther from any honest update than two of them.
+    """Move against the deviations, up to the largest distance between two honest updates.
 
-    The distance to each is a parabola in the length of the step, so that the longest is exact.
+    The squared distance to each honest update is a parabola in the step length, so the longest step
+    is exact.
     """
     mean, direction = honest.mean(0), -honest.std(0, correction=0)
     limit = torch.cdist(honest, honest).max() ** 2
@@ -60,7 +61,7 @@ def min_max(honest: torch.Tensor) -> torch.Tensor:
 
 
 def within(wanted: torch.Tensor, passes: Passes) -> torch.Tensor:
-    """Take the longest step toward what is wanted that the rules let through; else none."""
+    """Take the longest step toward the attackers' goal that the rules accept, or no step."""
     steps = torch.tensor(STEPS)[:, None] * wanted
     let_through = steps[passes(steps)]
     return let_through[-1] if len(let_through) else torch.zeros_like(wanted)
@@ -75,16 +76,13 @@ def admitted_beside(
     global_set: Samples,
     steps: torch.Tensor | None = None,
 ) -> Passes:
-    """Return the rule of `fl.admission` as colluders read it, for many updates at once.
+    """Return the filter of `fl.admission` as colluders evaluate it, for many updates at once.
 
     Args:
-        spec: The model.
-        base: What updates are added to, float32[n_params].
-        honest: What the others hand in.
-        colluders: How many hand in the same.
-        admission: The rule.
-        global_set: G, which everybody has.
-        steps: How many steps each has trained, the others first; None where all trained alike.
+        base: The current model, float32[n_params].
+        honest: The other hospitals' updates.
+        colluders: The number of hospitals that submit the same update.
+        steps: The training steps of each author, colluders last; None if all are equal.
     """
 
     def passes(updates: torch.Tensor) -> torch.Tensor:

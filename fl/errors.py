@@ -20,14 +20,14 @@ class DataError(FlError):
 
 
 class SplitError(DataError):
-    """The rows do not suffice: the parameter of `fl.cohort.divide`, and a sentence."""
+    """There are too few rows; arguments: the parameter of `fl.cohort.divide`, and a message."""
 
     def __str__(self) -> str:
         return ": ".join(map(str, self.args))
 
 
 class LeakError(DataError):
-    """A row or a patient stands in two sets that are to be apart."""
+    """A row or a patient is in two sets that must be disjoint."""
 
 
 class WeightsError(FlError):
@@ -35,11 +35,11 @@ class WeightsError(FlError):
 
 
 class UpdateError(FlError):
-    """An update is malformed, or a set of updates cannot be combined."""
+    """An update is malformed, or a set of updates cannot be aggregated."""
 
 
 class SealError(FlError):
-    """Data are not as they were sealed, or cannot be sealed."""
+    """Data have changed since they were sealed, or cannot be sealed."""
 
 
 class VaultError(FlError):

@@ -22,7 +22,7 @@ from .errors import WeightsError
 from .model import LAYER_COUNT_MAX, PARAMETER_COUNT_MAX, Weights
 
 UNPACKED_BYTES_MAX: Final = 2**31
-"""Of a PyTorch checkpoint."""
+"""The largest unpacked size of a PyTorch checkpoint."""
 
 _ZIP: Final = b"PK\x03\x04"
 _Layer = tuple[torch.Tensor, torch.Tensor]
@@ -61,7 +61,7 @@ def foreign_weights(data: bytes) -> Weights:
 
 
 def _chained(layers: list[_Layer]) -> list[_Layer]:
-    """Order layers so that each takes the outputs of the last; names decide between equals."""
+    """Order layers so that each takes the outputs of the previous one; names break ties."""
     if all(len(bias) == weight.shape[1] for (_, bias), (weight, _) in pairwise(layers)):
         return layers
     square_first = sorted(layers, key=lambda layer: layer[0].shape[0] != layer[0].shape[1])

@@ -16,22 +16,22 @@ _MILLION = 1_000_000
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """From a model in force to a candidate, as one hospital measured it."""
+    """The change from the current model to a candidate, as one hospital measured it."""
 
     global_loss_ppm: int
-    """How much lower the score on G became, in millionths."""
+    """The loss of score on G, in millionths."""
     local_loss_ppm: int
     """The same on the hospital's own L."""
     length: int
-    """How far apart the models are: the norm of their difference, in millionths."""
+    """The norm of the difference between the models, in millionths."""
 
 
 @dataclass(frozen=True, slots=True)
 class Conformal:
-    """Refuses a loss that is larger than all before it."""
+    """Rejects a loss that exceeds all recent ones."""
 
     history: int
-    """m: how many losses it is compared with; before there are so many, nothing is refused."""
+    """m: the number of losses compared; nothing is rejected until there are that many."""
     least_ppm: int
     """A loss of score that is always accepted, in millionths."""
 
@@ -42,13 +42,13 @@ class Conformal:
             raise SpecError(f"least_ppm is 0 to {_MILLION}, not {self.least_ppm}")
 
     def tolerated(self, losses: Sequence[int]) -> int | None:
-        """Return the largest loss that is accepted; None where too few were seen."""
+        """Return the largest loss that is accepted; None if too few were seen."""
         if len(losses) < self.history:
             return None
         return max(self.least_ppm, *losses[-self.history :])
 
     def chance(self, losses: Sequence[int], loss: int) -> int | None:
-        """Return how usual a loss so large, or larger, is: its p-value, in millionths."""
+        """Return the p-value of a loss among the recent ones, in millionths."""
         if len(losses) < self.history:
             return None
         larger = sum(each >= loss for each in losses[-self.history :])
@@ -57,12 +57,12 @@ class Conformal:
 
 @dataclass(frozen=True, slots=True)
 class StepLengthCheck:
-    """Refuses a model that is farther from the one before than is usual."""
+    """Rejects a model that is unusually far from the previous one."""
 
     history: int
-    """Of how many changes the median is taken, at most."""
+    """The most changes over which the median is taken."""
     times_median: float
-    """How many times that is accepted."""
+    """The accepted multiple of the median."""
 
     def __post_init__(self) -> None:
         if self.history < 1:

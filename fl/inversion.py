@@ -5,7 +5,7 @@ biases by the sum of the errors: their quotient, unit by unit, is a mean of pati
 single patient it is that patient. A rectifier that only one of a batch switches on isolates that
 patient. Source: Phong et al., "Privacy-preserving deep learning via additively homomorphic
 encryption", 2018. Attacks that search for patients (Zhu, Liu and Han, "Deep leakage from
-gradients", 2019) find more; they are not here.
+gradients", 2019) find more, and are not implemented.
 """
 
 import torch
@@ -15,9 +15,9 @@ from .model import ModelSpec, as_tensors, unflatten
 
 
 def revealed(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:
-    """Return what each unit of the first layer gives away, float32[units, input_count].
+    """Return the input that each unit of the first layer leaks, float32[units, input_count].
 
-    Units whose bias did not change give nothing away, and are left out.
+    Units whose bias did not change leak nothing, and are omitted.
     """
     weights = unflatten(spec, delta)
     bias, weight = weights["layers.00.bias"], weights["layers.00.weight"]
@@ -27,12 +27,11 @@ def revealed(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:
 
 
 def likeness(spec: ModelSpec, seen: torch.Tensor, samples: Samples) -> torch.Tensor:
-    """Return for each patient the greatest correlation with anything that was seen, float32[n].
+    """Return each patient's highest correlation with any reconstructed row, float32[n].
 
     Compare it with `class_likeness`: patients of one class resemble each other anyway.
 
     Args:
-        spec: The model.
         seen: Rows of features, float32[k, input_count].
         samples: The patients.
     """

@@ -21,7 +21,7 @@ _ABSENT: Final = ("", "None", "<NA>", "nan", "NaT")
 
 
 def preprocessing(fitted: Fitted) -> dict[str, Any]:
-    """Return, as JSON values, all that is needed to apply a model; see docs/data.md.
+    """Return, as JSON values, everything needed to apply a model; see docs/data.md.
 
     Only categories that the model has a feature for are named: the others are a hospital's secret.
     """

@@ -27,7 +27,7 @@ from .update import norm_of
 Level = Literal["patient", "record", "hospital"]
 
 _LONGER: Final = 2.0**-40
-"""The chance that noise is longer than `longest` allows; it is drawn again then."""
+"""The probability that noise exceeds `longest`; it is then drawn again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,9 +50,9 @@ class Privacy:
     """The budget: the number of updates that the noise is calibrated for."""
 
     def longest(self, parameter_count: int) -> float:
-        """The norm of a hospital's noised update, at most.
+        """The largest norm of a hospital's noised update.
 
-        The norm of n normal numbers is above sqrt(n) + t with a chance below exp(-t^2 / 2).
+        The norm of n normal numbers is above sqrt(n) + t with a probability below exp(-t^2 / 2).
         """
         room = math.sqrt(parameter_count) + math.sqrt(-2 * math.log(_LONGER))
         return self.clip * (1 + self.noise * room)
@@ -81,15 +81,13 @@ def train_privately(
     """Return the weights after one hospital's noised training, float32[n_params].
 
     Args:
-        spec: The model.
-        base: Where it starts, float32[n_params].
-        samples: What it learns from.
+        base: The initial weights, float32[n_params].
         training: Epochs and steps; the size of a batch follows from the sampling.
         privacy: At the level of patients or records.
         generator: Draws units and noise; a real hospital must keep it secret.
 
     Raises:
-        DataError: The samples are not made for this model.
+        DataError: The samples do not fit this model.
     """
     features, labels = as_tensors(spec, samples)
     units = patients_of(samples) if privacy.level == "patient" else np.arange(len(samples))
@@ -119,12 +117,10 @@ def clipped_sum(
 ) -> torch.Tensor:
     """Return the sum of the units' gradients, each scaled down to a norm, float32[n_params].
 
-    The gradient of a row in a linear layer is the product of its error and its input, so that the
-    norm of it is known without it (Goodfellow, "Efficient per-example gradient computations",
-    2015).
+    The gradient of a row in a linear layer is the product of its error and its input, so its norm
+    is known without computing it (Goodfellow, "Efficient per-example gradient computations", 2015).
 
     Args:
-        spec: The model.
         flat: Its weights, float32[n_params].
         features: float32[n, d].
         labels: int64[n].
@@ -204,11 +200,11 @@ def _one_by_one(
 
 
 def noised(delta: torch.Tensor, privacy: Privacy, generator: np.random.Generator) -> torch.Tensor:
-    """Return an update that hides its hospital, float32[n_params].
+    """Return a clipped and noised update, float32[n_params].
 
     Args:
-        delta: What training gave; what is not finite counts as nothing.
-        privacy: Of hospitals.
+        delta: The trained update; non-finite values count as zero.
+        privacy: At the level of hospitals.
         generator: Draws the noise.
     """
     kept = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)

@@ -1,8 +1,8 @@
 """Quantises updates to integers by clipping, scaling and rounding, and converts them back.
 
-A `Quantizer` maps a vector u of real numbers to integers g of norm B at most, *always*: what a
-norm proof with the bound B is about. With s the scale, in units of the integers per unit of u, and
-u' the clipped vector (u' = u where |u| <= clip, else clip * u/|u|):
+A `Quantizer` maps a vector u of real numbers to integers g of norm B at most, *always*; a norm
+proof with the bound B is about these integers. With s the scale, in units of the integers per unit
+of u, and u' the clipped vector (u' = u where |u| <= clip, else clip * u/|u|):
 
     rounding    scale s                error per entry of g/s - u'     mean of the error
     truncate    B / clip               less than 1/s, toward zero      up to 1/s: shrinks the update
@@ -28,7 +28,7 @@ from .errors import SpecError, UpdateError
 from .update import over_largest
 
 BOUND_MAX: Final = 2**15
-"""The largest norm of integers: what a norm proof can be about."""
+"""The largest integer norm that a norm proof supports."""
 
 ATTEMPTS_MAX: Final = 64
 """How often a vector is rounded before it is truncated instead."""
@@ -38,12 +38,12 @@ _DEVIATIONS: Final = 8.0
 
 
 class Rounding(StrEnum):
-    """How real numbers become integers."""
+    """The rounding of real numbers to integers."""
 
     TRUNCATE = "truncate"
     """Toward zero: never longer, a little smaller."""
     UNBIASED = "unbiased"
-    """Up or down at random, right on average."""
+    """Up or down at random, exact in expectation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +61,7 @@ class Quantizer:
     bound: int
     """B: the norm of the integers, at most."""
     rounding: Rounding = Rounding.TRUNCATE
-    """How to round."""
+    """The rounding mode."""
 
     def __post_init__(self) -> None:
         if self.length < 1:
@@ -83,7 +83,8 @@ class Quantizer:
         """The norm of a clipped vector after scaling: B, or what leaves room for rounding.
 
         Rounding adds e with |e_i| < 1 and mean 0: |g|^2 = r^2 + 2 <u s, e> + |e|^2. By Hoeffding
-        both terms stay below r t and n/4 + t sqrt(n)/2, but for exp(-t^2/2) each, with t = 8.
+        both terms stay below r t and n/4 + t sqrt(n)/2, except with probability exp(-t^2/2) each,
+        with t = 8.
         """
         if self.rounding is Rounding.TRUNCATE:
             return float(self.bound)
@@ -97,7 +98,7 @@ class Quantizer:
 
     @property
     def name(self) -> str:
-        """The map in a text, exactly: what a proof is bound to."""
+        """An exact description of the map, to which a proof is bound."""
         return f"{self.rounding}/n={self.length}/clip={self.clip.hex()}/bound={self.bound}"
 
 
@@ -117,12 +118,11 @@ def quantize(
     """Clip an update and round it to integers.
 
     Args:
-        quantizer: The map.
         delta: float32 or float64[n_params].
-        generator: What decides between up and down; needed for unbiased rounding.
+        generator: The randomness of unbiased rounding.
 
     Raises:
-        UpdateError: The delta is not of this length or holds what is not finite.
+        UpdateError: The delta has another length, or a value that is not finite.
         SpecError: There is no generator where one is needed.
     """
     scaled = clipped(quantizer, delta) * quantizer.scale
@@ -136,7 +136,7 @@ def quantize(
 
 
 def dequantize(quantized: QuantizedUpdate) -> torch.Tensor:
-    """Return the way back, float32[n_params]: the values over the scale."""
+    """Convert integers back to an update, float32[n_params], by dividing by the scale."""
     return torch.from_numpy((quantized.values / quantized.scale).astype(np.float32))
 
 
@@ -144,7 +144,7 @@ def clipped(quantizer: Quantizer, delta: torch.Tensor) -> NDArray[np.float64]:
     """Return a delta as float64[n_params], scaled down to the clip norm where it is longer.
 
     Raises:
-        UpdateError: The delta is not of this length or holds what is not finite.
+        UpdateError: The delta has another length, or a value that is not finite.
     """
     if delta.shape != (quantizer.length,) or not delta.dtype.is_floating_point:
         raise UpdateError(

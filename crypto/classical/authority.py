@@ -23,14 +23,14 @@ from ..digest import digest
 from ..errors import StepError
 
 VALIDITY: Final = timedelta(days=365)
-"""How long a certificate serves."""
+"""The lifetime of a certificate."""
 
 _CURVE_ORDER: Final = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
-"""Of P-256: SP 800-186, section 3.2.1.3."""
+"""The order of P-256: SP 800-186, section 3.2.1.3."""
 
 
 class ClassicalSuite(StrEnum):
-    """What all six steps use, beside AES-256-GCM and SHA-256."""
+    """The algorithms of the six steps, in addition to AES-256-GCM and SHA-256."""
 
     CLASSICAL = "classical"
     """ECDSA over P-256, and HPKE with X25519."""
@@ -39,7 +39,7 @@ class ClassicalSuite(StrEnum):
 
     @property
     def kem(self) -> hpke.KEM:
-        """The library's name of what seals session keys."""
+        """The library's identifier of the KEM that encrypts session keys."""
         return hpke.KEM.X25519 if self is ClassicalSuite.CLASSICAL else hpke.KEM.MLKEM768
 
     def signing_key(self, seed: bytes) -> Any:
@@ -48,7 +48,7 @@ class ClassicalSuite(StrEnum):
         return _on_curve(secret) if self is ClassicalSuite.CLASSICAL else _lattice(secret)
 
     def sealing_key(self, seed: bytes) -> Any:
-        """The key that opens session keys, from 32 secret bytes."""
+        """The key that decrypts session keys, from 32 secret bytes."""
         secret = digest("tclearn/six-steps-seal/v1", seed)
         if self is ClassicalSuite.CLASSICAL:
             return X25519PrivateKey.from_private_bytes(secret)
@@ -65,14 +65,18 @@ class ClassicalSuite(StrEnum):
         scheme = (ec.ECDSA(SHA256()),) if self is ClassicalSuite.CLASSICAL else ()
         try:
             public_key.verify(signature, data, *scheme)
-        except (InvalidSignature, AttributeError, TypeError):  # a key that does not sign, too
+        except (
+            InvalidSignature,
+            AttributeError,
+            TypeError,
+        ):  # also a key of a type that cannot sign
             return False
         return True
 
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """Who signs, with the certificate that others know it by."""
+    """A signer with its certificate."""
 
     name: str
     """Its name."""
@@ -84,12 +88,12 @@ class Identity:
 
 @dataclass(frozen=True, slots=True)
 class Authority:
-    """Who certifies keys; everybody has its certificate."""
+    """A certification authority; all parties have its certificate."""
 
     suite: ClassicalSuite
-    """What it signs with."""
+    """Its algorithms."""
     identity: Identity
-    """Its key, and the certificate that it made for itself."""
+    """Its key and its self-signed certificate."""
 
 
 def found_authority(suite: ClassicalSuite, seed: bytes, now: datetime) -> Authority:
@@ -100,7 +104,7 @@ def found_authority(suite: ClassicalSuite, seed: bytes, now: datetime) -> Author
 
 
 def issue(authority: Authority, name: str, public_key: Any, now: datetime) -> bytes:
-    """Return a certificate for somebody's key; it cannot certify others."""
+    """Return a certificate for a subject's key; it cannot certify others."""
     issuer = authority.identity
     return _certificate(
         authority.suite, name, public_key, (issuer.name, issuer.key), now, authority=False
@@ -108,12 +112,11 @@ def issue(authority: Authority, name: str, public_key: Any, now: datetime) -> by
 
 
 def certified_key(trusted: bytes, certificate: bytes, name: str, now: datetime) -> Any:
-    """Return the public key that an authority certifies as somebody's.
+    """Return the public key that an authority certifies for a name.
 
     Args:
         trusted: The authority's certificate.
-        certificate: The one to check.
-        name: Whose it should be.
+        name: The expected subject.
         now: In simulated time, UTC.
 
     Raises:
@@ -175,12 +178,12 @@ def _certificate(
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(public_key), critical=False)
         .add_extension(issuer_id, critical=False)
     )
-    hashed = SHA256() if suite is ClassicalSuite.CLASSICAL else None  # ML-DSA hashes by itself
+    hashed = SHA256() if suite is ClassicalSuite.CLASSICAL else None  # ML-DSA does its own hashing
     return builder.sign(issuer[1], hashed).public_bytes(Encoding.DER)
 
 
 def _key_usage(public_key: Any, *, authority: bool) -> x509.KeyUsage:
-    """The one thing that a key is for (RFC 5280, section 4.2.1.3)."""
+    """The single purpose of a key (RFC 5280, section 4.2.1.3)."""
     agrees = isinstance(public_key, X25519PublicKey)
     encapsulates = isinstance(public_key, MLKEM768PublicKey)
     return x509.KeyUsage(

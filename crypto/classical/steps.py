@@ -32,38 +32,38 @@ _MODEL_LABEL: Final = "tclearn/six-steps-model/v1"
 
 @dataclass(frozen=True, slots=True)
 class SealedBatch:
-    """Some records on their way."""
+    """An encrypted batch of records."""
 
     sealed: bytes
-    """Under the session key, by AES-256-GCM."""
+    """The records, encrypted under the session key with AES-256-GCM."""
     digest: Digest
     """SHA-256 of the records."""
     signature: bytes
-    """The source's, over run, place, count and digest."""
+    """The source's signature over run, position, count and digest."""
 
 
 @dataclass(frozen=True, slots=True)
 class Delivery:
-    """All that a source sends."""
+    """The message of one source."""
 
     source: str
     """Its name."""
     wrapped_key: bytes
-    """The session key, sealed to the learner's."""
+    """The session key, encrypted to the learner's key."""
     batches: tuple[SealedBatch, ...]
-    """In order."""
+    """The batches, in order."""
 
 
 @dataclass(frozen=True, slots=True)
 class SignedModel:
-    """What the learner made."""
+    """The learner's signed model."""
 
     model: bytes
     """Its file."""
     digest: Digest
     """SHA-256 of the file."""
     signature: bytes
-    """The learner's, over run and digest."""
+    """The learner's signature over run and digest."""
 
 
 def deliver(
@@ -74,15 +74,12 @@ def deliver(
     session_key: bytes,
     batches: Sequence[bytes],
 ) -> Delivery:
-    """Seal a source's records for the learner.
+    """Encrypt and sign a source's records for the learner.
 
     Args:
-        suite: What is used.
-        run: What the records are for.
-        source: Who sends them.
-        learner_key: Public, from the learner's certificate.
-        session_key: 32 fresh secret bytes; no two deliveries have the same.
-        batches: The records, batch by batch.
+        run: The id of the run.
+        learner_key: The public key from the learner's certificate.
+        session_key: 32 fresh secret bytes; no two deliveries may share one.
     """
     if len(session_key) != SESSION_KEY_SIZE or len(batches) > BATCHES_MAX:
         raise StepError(
@@ -102,20 +99,20 @@ def deliver(
 def receive(
     suite: ClassicalSuite, run: Digest, delivery: Delivery, learner_key: Any, source_key: Any
 ) -> tuple[bytes, ...]:
-    """Return the records of a source as the learner opens them.
+    """Decrypt and verify the records of a source.
 
     Args:
-        suite: What is used.
-        run: What the records should be for.
-        delivery: What arrived.
+        run: The expected id of the run.
         learner_key: The learner's private key.
-        source_key: Public, from the source's certificate.
+        source_key: The public key from the source's certificate.
 
     Raises:
-        StepError: Anything was altered, moved, repeated or left out, or is somebody else's.
+        StepError: Anything was altered, moved, repeated or omitted, or is from another source.
     """
     source, count = delivery.source, len(delivery.batches)
-    if not count:  # the count is signed with each batch, so an empty delivery is signed by nobody
+    if (
+        not count
+    ):  # the count is signed with each batch, so an empty delivery would have no signature
         raise StepError(f"delivery of {source}: expected at least one batch, found none")
     try:
         info = encode([_KEY_LABEL, run, source])
@@ -142,14 +139,14 @@ def receive(
 
 
 def sign_model(suite: ClassicalSuite, run: Digest, learner: Identity, model: bytes) -> SignedModel:
-    """Sign a model as what came out of a run."""
+    """Sign a model as the result of a run."""
     hashed = sha256(model)
     signature = suite.sign(learner.key, encode([_MODEL_LABEL, run, hashed]))
     return SignedModel(model, hashed, signature)
 
 
 def check_model(suite: ClassicalSuite, run: Digest, signed: SignedModel, learner_key: Any) -> None:
-    """Check that a model is what a learner made in a run.
+    """Check that the learner signed this model for this run.
 
     Raises:
         StepError: The file was altered, or the learner did not sign it for this run.

@@ -30,21 +30,21 @@ from .seal import (
 )
 
 PRIME_BITS: Final = (54, 54, 55)
-"""Bits of SEAL's primes; the last one serves when it encrypts, and no ciphertext has it."""
+"""Bits of SEAL's primes; the last one is used only during encryption."""
 
 _RESIDUE: Final = np.dtype([("low", "<u4"), ("middle", "<u2"), ("high", "u1")])
 """A residue on the wire: 54 bits in seven bytes, little endian."""
 
 _TERMS_MAX: Final = 256
-"""Vectors in a sum; more residues of 54 bits would not fit into 63."""
+"""The most vectors in a sum; more residues of 54 bits would not fit into 63."""
 
 
 @dataclass(frozen=True, slots=True)
 class Packing:
-    """How integers stand in coefficients, so that a sum of vectors is read back as what it is."""
+    """The packing of integers into coefficients, such that a sum of vectors unpacks correctly."""
 
     largest: int
-    """The largest size of an integer."""
+    """The largest magnitude of an integer."""
     terms: int
     """The most vectors in a sum."""
     together: int = 1
@@ -52,7 +52,7 @@ class Packing:
 
     @property
     def base(self) -> int:
-        """How many values an integer of a sum may have."""
+        """The number of values that an integer of a sum may have."""
         return 2 * self.largest * self.terms + 1
 
     @property
@@ -61,11 +61,11 @@ class Packing:
         return math.prod([self.base] * self.together)
 
     def ciphertext_count(self, value_count: int) -> int:
-        """Return how many ciphertexts so many integers take."""
+        """Return the number of ciphertexts needed for a number of integers."""
         return -(-value_count // (self.together * DEGREE))
 
     def pack(self, values: Ints) -> Ints:
-        """Return the coefficients that stand for integers, int64[ciphertexts, 8192].
+        """Return the coefficients that encode integers, int64[ciphertexts, 8192].
 
         Raises:
             HomomorphicError: One of the integers is too large.
@@ -79,7 +79,7 @@ class Packing:
         return np.asarray(packed).reshape(-1, DEGREE)
 
     def unpack(self, coefficients: Ints, value_count: int) -> Ints:
-        """Return the integers that coefficients of any sign stand for, int64[value_count]."""
+        """Return the integers that coefficients of any sign encode, int64[value_count]."""
         rest, digits = coefficients.reshape(-1), []
         for _ in range(self.together):
             digit = (rest + self.base // 2) % self.base - self.base // 2
@@ -123,8 +123,6 @@ def encrypt(public_key: Any, packing: Packing, values: Ints) -> Ints:
     """Encrypt integers under a public key that SEAL has loaded.
 
     Args:
-        public_key: The key.
-        packing: How the integers stand in it.
         values: int64[count], of any sign.
 
     Returns:
@@ -152,10 +150,10 @@ def write(residues: Ints) -> bytes:
 
 
 def read(data: bytes, packing: Packing, value_count: int) -> Ints:
-    """Read the ciphertexts of so many integers, int64[ciphertexts, 2, primes, 8192].
+    """Read the ciphertexts of a number of integers, int64[ciphertexts, 2, primes, 8192].
 
     Raises:
-        HomomorphicError: They are others, malformed, or hide nothing.
+        HomomorphicError: They have another size, are malformed, or are not encrypted.
     """
     count = packing.ciphertext_count(value_count)
     residues = read_residues(data, (count, 2, len(primes()), DEGREE))
@@ -168,7 +166,7 @@ def read_residues(data: bytes, shape: tuple[int, ...]) -> Ints:
     """Read residues modulo the primes of ciphertexts, int64[..., primes, 8192].
 
     Raises:
-        HomomorphicError: There are more or fewer, or one is not below its prime.
+        HomomorphicError: Their number is wrong, or one is not below its prime.
     """
     count = math.prod(shape)
     if len(data) != _RESIDUE.itemsize * count:
@@ -184,7 +182,7 @@ def read_residues(data: bytes, shape: tuple[int, ...]) -> Ints:
 
 
 def added(terms: Sequence[Ints]) -> Ints:
-    """Return the sum of encrypted vectors: what is encrypted adds up, and so does the noise."""
+    """Return the sum of encrypted vectors; plaintexts add up, and so does the noise."""
     if len(terms) > _TERMS_MAX:
         raise HomomorphicError(f"expected at most {_TERMS_MAX} vectors in a sum, found more")
     total = terms[0].copy()

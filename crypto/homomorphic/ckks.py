@@ -4,8 +4,9 @@ A ``CkksKey`` encrypts and decrypts. Its ``public_key`` only encrypts, and its `
 only compute (``CkksEvaluator``). Parties exchange ciphertexts and keys as bytes.
 
 A vector has ``slots`` numbers. Every product uses up one *level*; sums and rotations use none. A
-ciphertext without levels can still be added and opened. All ciphertexts of a level have one scale,
-so that sums across levels are as exact as any (Kim, Papadimitriou and Polyakov, CT-RSA 2022).
+ciphertext without levels can still be added and decrypted. All ciphertexts of a level have one
+scale, so that sums across levels are as exact as any (Kim, Papadimitriou and Polyakov, CT-RSA
+2022).
 
 The exact result of a decryption leaks information about the key (Li and Micciancio, Eurocrypt
 2021), so results are rounded before they are shared.
@@ -47,12 +48,12 @@ STEPS_MAX: Final = 64
 
 @dataclass(frozen=True, slots=True)
 class CkksParameters:
-    """How large the numbers are, how exact, and how many products may follow one another."""
+    """The range and precision of the numbers, and the multiplicative depth."""
 
     degree: int
     """Coefficients in a polynomial: a power of two."""
     depth: int
-    """Products that may follow one another."""
+    """The multiplicative depth."""
     scale_bits: int
     """Binary places of a number, about fifteen of which are noise."""
     integer_bits: int
@@ -71,7 +72,7 @@ class CkksParameters:
 
 
 def ckks_parameters(depth: int, scale_bits: int = 40, integer_bits: int = 20) -> CkksParameters:
-    """Return the smallest parameters with 128 bits of security for ``depth`` products in a row.
+    """Return the smallest parameters with 128 bits of security for a multiplicative ``depth``.
 
     Raises:
         HomomorphicError: There are none.
@@ -99,12 +100,12 @@ def ckks_parameters(depth: int, scale_bits: int = 40, integer_bits: int = 20) ->
 
 @dataclass(frozen=True, slots=True)
 class EvaluationKeys:
-    """What an evaluator needs to multiply and to rotate; it opens nothing."""
+    """The keys for multiplication and rotation; they cannot decrypt."""
 
     relinearisation: bytes
     """Makes the product of two ciphertexts a ciphertext of two polynomials again."""
     rotations: bytes
-    """For the steps that were asked for; empty if none was."""
+    """The keys for the requested steps; empty if there are none."""
 
     @property
     def size(self) -> int:
@@ -117,15 +118,15 @@ class Encrypted:
     """An encrypted vector as an evaluator computes with it."""
 
     parameters: CkksParameters
-    """What it was encrypted under."""
+    """Its parameters."""
     handle: Any
     """SEAL's ciphertext."""
     levels: int
-    """Products that may still follow: what is left before the noise would drown the numbers."""
+    """The number of multiplications left before the noise would overwhelm the numbers."""
 
 
 class CkksKey:
-    """The secret key of one owner: makes the other keys, encrypts, and alone opens."""
+    """The secret key of one owner: it derives the other keys, encrypts and decrypts."""
 
     def __init__(self, parameters: CkksParameters, secret: bytes | None = None) -> None:
         """Make a new key, or the one whose backup is ``secret``.
@@ -148,7 +149,7 @@ class CkksKey:
         return f"<CKKS key of degree {self.parameters.degree}>"
 
     def secret(self) -> bytes:
-        """Return the key's backup: whoever has it opens everything."""
+        """Return the key's backup: it decrypts everything."""
         return save(self._generator.secret_key())
 
     def public_key(self) -> bytes:
@@ -161,7 +162,7 @@ class CkksKey:
         """Return the keys to multiply, and to rotate by each of ``steps`` slots to the left.
 
         Raises:
-            HomomorphicError: There are too many steps, or one is no rotation.
+            HomomorphicError: There are too many steps, or one is not a rotation.
         """
         if len(steps) > STEPS_MAX:
             raise HomomorphicError(f"expected at most {STEPS_MAX} steps, found {len(steps)}")
@@ -170,7 +171,7 @@ class CkksKey:
         return EvaluationKeys(save(self._generator.create_relin_keys()), rotations)
 
     def encrypt(self, values: ArrayLike) -> bytes:
-        """Encrypt up to ``slots`` numbers: half the bytes of what the public key encrypts.
+        """Encrypt up to ``slots`` numbers, in half the bytes of a public-key encryption.
 
         Raises:
             HomomorphicError: There are too many numbers, or one is too large.
@@ -181,7 +182,7 @@ class CkksKey:
     def decrypt(self, data: bytes) -> NDArray[np.float64]:
         """Return the ``slots`` numbers of a ciphertext, whoever computed it.
 
-        Under another key what comes out is noise: CKKS has no check of integrity.
+        Another key yields noise: CKKS has no integrity check.
 
         Raises:
             HomomorphicError: It is malformed or of other parameters.
@@ -210,7 +211,7 @@ def encrypt_to(parameters: CkksParameters, public_key: bytes, values: ArrayLike)
 class CkksEvaluator:
     """Computes on ciphertexts of one owner. Operands of different levels are brought to the lower.
 
-    Every method raises ``HomomorphicError`` for what cannot be computed.
+    Every method raises ``HomomorphicError`` if the operation is impossible.
     """
 
     def __init__(self, parameters: CkksParameters, keys: EvaluationKeys) -> None:
@@ -227,11 +228,11 @@ class CkksEvaluator:
             self._rotations = load(seal.GaloisKeys(), context, body)
 
     def read(self, data: bytes) -> Encrypted:
-        """Return a ciphertext that somebody sent."""
+        """Load a received ciphertext."""
         return _read(self.parameters, data)
 
     def write(self, vector: Encrypted) -> bytes:
-        """Return a ciphertext as bytes: the fewer levels it has, the fewer they are."""
+        """Return a ciphertext as bytes; fewer levels give fewer bytes."""
         return save(vector.handle)
 
     def add(self, left: Encrypted, right: Encrypted) -> Encrypted:
@@ -245,7 +246,7 @@ class CkksEvaluator:
         return self._apply("sub", levels, self._at(left, levels), self._at(right, levels))
 
     def add_plain(self, vector: Encrypted, values: ArrayLike) -> Encrypted:
-        """Add numbers in clear, slot by slot."""
+        """Add plaintext numbers, slot by slot."""
         plain = _encode(self.parameters, values, vector)
         return self._apply("add_plain", vector.levels, vector.handle, plain)
 
@@ -258,7 +259,7 @@ class CkksEvaluator:
         return self._rescaled(product)
 
     def multiply_plain(self, vector: Encrypted, values: ArrayLike) -> Encrypted:
-        """Multiply by numbers in clear, slot by slot; the product has one level less."""
+        """Multiply by plaintext numbers, slot by slot; the product has one level less."""
         levels, plain = self._spent(vector.levels), _encode(self.parameters, values, vector)
         return self._rescaled(self._apply("multiply_plain", levels, vector.handle, plain))
 
@@ -307,7 +308,9 @@ class CkksEvaluator:
         handle = sealapi().Ciphertext()
         with seal_errors("rescaling"):
             self._evaluator.rescale_to_next(product.handle, handle)
-        handle.scale = _scales(self.parameters)[product.levels - 1]  # but for the last bit, it is
+        handle.scale = _scales(self.parameters)[
+            product.levels - 1
+        ]  # the scales are equal except for the last bit
         return Encrypted(self.parameters, handle, product.levels - 1)
 
 
@@ -357,7 +360,7 @@ def _encode(parameters: CkksParameters, values: ArrayLike, beside: Encrypted | N
             f"expected a vector of 1 to {parameters.slots} numbers, found shape {numbers.shape}"
         )
     bound = 2.0 ** (parameters.integer_bits - 1)
-    if not (np.abs(numbers) < bound).all():  # false for what is not a number, too
+    if not (np.abs(numbers) < bound).all():  # also false for NaN
         raise HomomorphicError(f"expected numbers between -{bound:g} and {bound:g}")
     plain = sealapi().Plaintext()
     level = () if beside is None else (beside.handle.parms_id(),)

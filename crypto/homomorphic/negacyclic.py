@@ -19,7 +19,7 @@ from ..norm_proof.residues import centre, fold, modulo
 from ..norm_proof.ring import balanced_limbs
 
 Ints: TypeAlias = NDArray[np.int64]
-"""Residues or small integers; the docstring beside says which."""
+"""Residues or small integers; each docstring says which."""
 
 DEGREE: Final = 8192
 """Coefficients of a polynomial."""
@@ -27,8 +27,8 @@ DEGREE: Final = 8192
 _HALF: Final = DEGREE // 2
 _TWIST: Final = np.exp(-1j * np.pi * np.arange(_HALF) / DEGREE)
 
-# Times uniform residues, as shares of keys are: sums of 3 * 8192 products come out near 2^42, and
-# less than 2^-8 from an integer. Of the largest that there are, 2^49, it is a quarter.
+# For products with uniform residues, such as key shares: sums of 3 * 8192 products are near 2^42,
+# and less than 2^-8 from an integer. For the largest possible sums, 2^49, the error is a quarter.
 _LONG_DIGITS, _LONG_BITS = 3, 18
 _SHORT_DIGITS, _SHORT_BITS = 2, 27  # times coefficients of -1, 0 and 1: below 2^39
 
@@ -97,19 +97,19 @@ def _inverse(values: NDArray[np.complex128]) -> Ints:
 
 
 def _digits(residues: Ints, q: int, count: int, bits: int) -> Ints:
-    """Return digits of the residues nearest to zero, the least first, along a new first axis."""
+    """Return digits of the residues nearest to zero, lowest first, along a new first axis."""
     return balanced_limbs(centre(residues, q), count, bits)
 
 
 @lru_cache(maxsize=8)
 def _root_powers(q: int) -> Ints:
-    """Return the powers of the least root of X^8192 + 1, at places with their bits reversed."""
+    """Return the powers of the smallest root of X^8192 + 1, in bit-reversed order."""
     candidates = (pow(base, (q - 1) // (2 * DEGREE), q) for base in range(2, q))
     root = next(each for each in candidates if pow(each, DEGREE, q) == q - 1)
     powers = np.ones(2 * DEGREE, np.int64)
     for filled in (1 << bit for bit in range(DEGREE.bit_length())):
         powers[filled : 2 * filled] = times(powers[:filled], pow(root, filled, q), q)
-    least = int(powers[1::2].min())  # every odd power is such a root, and SEAL takes the least
+    least = int(powers[1::2].min())  # every odd power is such a root, and SEAL takes the smallest
     exponent = int(np.flatnonzero(powers == least)[0])
     bits = DEGREE.bit_length() - 1
     places = [int(f"{place:0{bits}b}"[::-1], 2) for place in range(DEGREE)]

@@ -30,7 +30,7 @@ WORD_SIZE: Final = 8
 """Bytes of one coefficient modulo one prime."""
 
 KEY_SLACK: Final = 256
-"""Bytes that SEAL writes about each polynomial of a key beside its coefficients, at most."""
+"""The most bytes of overhead that SEAL writes for each polynomial of a key."""
 
 _HEADER: Final = struct.Struct("<HBBBBHQ")
 """Magic, size of the header, version (two numbers), compression, reserved, size of the file."""
@@ -42,19 +42,19 @@ _ZSTANDARD: Final = 2
 _CIPHERTEXT: Final = struct.Struct("<32s?QQQdQ16sQ")
 """Parameters, transformed, polynomials, degree, primes, scale, factor, a header, count of words."""
 _SEED_SIZE: Final = 81
-"""Bytes of the seed that stands for the second polynomial of a fresh ciphertext."""
+"""Bytes of the seed that replaces the second polynomial of a fresh ciphertext."""
 
 
 @dataclass(frozen=True, slots=True)
 class Form:
-    """What a ciphertext's file says of it, before SEAL has read it."""
+    """The shape that a ciphertext's file declares, read without SEAL."""
 
     degree: int
     """Coefficients in a polynomial."""
     primes: int
-    """Primes that the coefficients are given by."""
+    """The number of primes of each coefficient."""
     scale: float
-    """What its numbers are multiplied by (CKKS)."""
+    """The scale of its numbers (CKKS)."""
 
 
 @cache
@@ -75,7 +75,7 @@ def sealapi() -> Any:
 
 @contextmanager
 def seal_errors(doing: str) -> Iterator[None]:
-    """Turn what SEAL raises into a ``HomomorphicError`` that says what was being done."""
+    """Turn SEAL's exceptions into a ``HomomorphicError`` that names the operation."""
     try:
         yield
     except (ValueError, RuntimeError, IndexError, TypeError) as error:
@@ -90,7 +90,7 @@ def save(thing: Any) -> bytes:
 
 
 def load(thing: Any, context: Any, body: bytes) -> Any:
-    """Read what ``decompress`` returned into an empty SEAL object, and return that.
+    """Load the result of ``decompress`` into an empty SEAL object, and return the object.
 
     Raises:
         HomomorphicError: It is malformed, or not valid for the ``SEALContext``.
@@ -102,10 +102,10 @@ def load(thing: Any, context: Any, body: bytes) -> Any:
 
 
 def decompress(data: bytes, size_max: int) -> bytes:
-    """Return what stands in a file of SEAL after its header.
+    """Return the content of a SEAL file after its header.
 
     Raises:
-        HomomorphicError: It is no such file, or holds more than ``size_max`` bytes.
+        HomomorphicError: It is not such a file, or contains more than ``size_max`` bytes.
     """
     import zstandard
 
@@ -133,10 +133,10 @@ def ciphertext_size(degree: int, primes: int) -> int:
 
 
 def ciphertext_form(body: bytes) -> Form:
-    """Return what a decompressed ciphertext says of itself, when its length agrees with that.
+    """Return the shape that a decompressed ciphertext declares, if its length matches.
 
     Raises:
-        HomomorphicError: It does not have two polynomials, or its length is another.
+        HomomorphicError: It does not have two polynomials, or its length does not match.
     """
     if len(body) < _CIPHERTEXT.size:
         raise HomomorphicError(f"expected a ciphertext, found {len(body)} bytes")
@@ -162,7 +162,7 @@ def plaintext_body(coefficients: NDArray[np.uint64]) -> bytes:
 
 
 def with_words(body: bytes, words: NDArray[np.uint64]) -> bytes:
-    """Return the file of an object that ends with its coefficients, with others in their place."""
+    """Return the file of an object that ends with its coefficients, with those replaced."""
     data = words.astype("<u8").tobytes()
     return body[: -len(data)] + data
 

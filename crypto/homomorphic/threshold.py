@@ -16,7 +16,7 @@ is well formed: an author that sends (0, 2^100) learns the joint key from the de
 single member this is encryption to one hospital, which can decrypt everything.
 
 Sources: Mouchet, Troncoso-Pastoriza, Bossuat and Hubaux, PoPETs 2021 (the joint key); Boudgoust and
-Scholl, ASIACRYPT 2023 (why openings are flooded).
+Scholl, ASIACRYPT 2023 (why decryptions are flooded).
 """
 
 import math
@@ -39,10 +39,10 @@ MEMBERS_MAX: Final = 64
 """The most members of a joint key."""
 
 FLOODING_BITS_MIN: Final = 30
-"""Below it, a sum is not opened."""
+"""Below this, a sum is not decrypted."""
 
 _FLOODING_BITS_GOOD: Final = 40
-"""Of one opening: what is enough for hundreds."""
+"""The bits of one decryption that suffice for hundreds of decryptions."""
 
 _EXPONENT_MAX: Final = 88
 _LOW_BITS: Final = 36
@@ -51,7 +51,7 @@ _KEY_SIZE_MAX: Final = 2**20
 
 @dataclass(frozen=True, slots=True)
 class MemberKey:
-    """What one member has of a joint key."""
+    """One member's part of a joint key."""
 
     secret: Ints = field(repr=False)
     """s_k: int64[8192] of -1, 0 and 1."""
@@ -60,32 +60,32 @@ class MemberKey:
 
     @property
     def commitment(self) -> Digest:
-        """What the member shows before anybody shows a public part."""
+        """The commitment that the member publishes before any public part is revealed."""
         return sha256(self.public.astype("<i8").tobytes())
 
 
 @dataclass(frozen=True, slots=True)
 class KeyShare:
-    """What one member opens sums with."""
+    """One member's share of the decryption key."""
 
     number: int
-    """The member's, from 1."""
+    """The member's number, from 1."""
     values: Ints = field(repr=False)
     """int64[2, 8192], modulo the primes of ciphertexts."""
     threshold: int
-    """How many open a sum."""
+    """The number of shares needed to decrypt."""
     whole: bool = False
-    """Whether it is the member's own secret, as where all open sums."""
+    """Whether it is the member's own secret, as in n-of-n decryption."""
     pairs: Mapping[int, bytes] = field(default_factory=dict, repr=False)
-    """A secret with each other member, by its number: what masks their parts follow from."""
+    """A secret shared with each other member, by number; the masks derive from it."""
 
 
 def member_key(epoch: Digest, seed: bytes) -> MemberKey:
     """Make a member's part of a joint key.
 
     Args:
-        epoch: What the common polynomial follows from.
-        seed: 32 secret bytes that serve for nothing else.
+        epoch: The seed of the common polynomial.
+        seed: 32 secret bytes that are used for nothing else.
     """
     draws = np.frombuffer(stretched(seed, 9 * DEGREE + 1024), np.uint8)
     thirds = draws[: DEGREE + 1024]
@@ -104,13 +104,12 @@ def member_key(epoch: Digest, seed: bytes) -> MemberKey:
 def joint_public_key(
     epoch: Digest, publics: Sequence[Ints], commitments: Sequence[Digest], packing: Packing
 ) -> Any:
-    """Return the key that everybody encrypts under, as SEAL loads it.
+    """Return the key that all members encrypt under, as SEAL loads it.
 
     Args:
-        epoch: What the common polynomial follows from.
-        publics: What each member shows.
-        commitments: What each showed before.
-        packing: How integers are encrypted with it.
+        epoch: The seed of the common polynomial.
+        publics: The public part of each member.
+        commitments: The earlier commitment of each member.
 
     Raises:
         HomomorphicError: A public part is not the one that its member committed to.
@@ -126,14 +125,14 @@ def joint_public_key(
         for polynomial, q in zip(polynomials, key_primes(), strict=True)
     ]
     seal, known = sealapi(), context(packing.modulus)
-    any_key = seal.PublicKey()  # SEAL has no way to make one from numbers but to read it
+    any_key = seal.PublicKey()  # SEAL can create a key from numbers only by loading it
     seal.KeyGenerator(known).create_public_key(any_key)
     body = decompress(save(any_key), _KEY_SIZE_MAX)
     return load(seal.PublicKey(), known, with_words(body, np.stack(words).astype(np.uint64)))
 
 
 def whole_shares(keys: Sequence[MemberKey]) -> tuple[KeyShare, ...]:
-    """Return the shares by which all members together open sums."""
+    """Return the shares for n-of-n decryption."""
     moduli = np.asarray(primes())[:, None]
     return tuple(
         KeyShare(i, key.secret % moduli, len(keys), whole=True)
@@ -142,13 +141,10 @@ def whole_shares(keys: Sequence[MemberKey]) -> tuple[KeyShare, ...]:
 
 
 def deal(key: MemberKey, holder_count: int, threshold: int, seed: bytes) -> Ints:
-    """Share a member's secret, so that ``threshold`` holders have it: int64[holders, 2, 8192].
+    """Share a member's secret, recoverable by ``threshold`` holders: int64[holders, 2, 8192].
 
     Args:
-        key: The member's.
-        holder_count: Members.
-        threshold: How many of them open a sum.
-        seed: 32 secret bytes that serve for nothing else.
+        seed: 32 secret bytes that are used for nothing else.
     """
     if not 1 <= threshold <= holder_count <= MEMBERS_MAX:
         raise HomomorphicError(f"expected a threshold of 1 to {holder_count}, found {threshold}")
@@ -171,11 +167,11 @@ def dealt_share(number: int, threshold: int, received: Sequence[Ints]) -> KeySha
 
 
 def paired(shares: Sequence[KeyShare], seed: bytes) -> tuple[KeyShare, ...]:
-    """Give every two members a secret of their own.
+    """Give every pair of members a shared secret.
 
     Args:
-        shares: Of all members.
-        seed: 32 secret bytes that serve for nothing else.
+        shares: The shares of all members.
+        seed: 32 secret bytes that are used for nothing else.
     """
     numbers = [share.number for share in shares]
 
@@ -199,18 +195,17 @@ def partial_decryption(
     name: Digest,
     seed: bytes,
 ) -> Ints:
-    """Return what a member adds to the opening of a sum, int64[ciphertexts, 2, 8192].
+    """Return a member's decryption share of a sum, int64[ciphertexts, 2, 8192].
 
     Args:
-        total: Encrypted, int64[ciphertexts, 2, 2, 8192], as the member added it up itself.
-        share: The member's.
-        responders: The numbers of the members that open this sum.
-        exponent: How widely it is flooded: see `flooding_exponent`.
-        name: What tells this sum from all others, for all members the same.
-        seed: 32 secret bytes, others for each sum and each set of responders.
+        total: The encrypted sum, int64[ciphertexts, 2, 2, 8192], as the member computed it itself.
+        responders: The numbers of the members that decrypt this sum.
+        exponent: The width of the flooding: see `flooding_exponent`.
+        name: A unique id of this sum, the same for all members.
+        seed: 32 secret bytes, fresh for each sum and each set of responders.
 
     Raises:
-        HomomorphicError: The member is not among them, or they are too few, or strangers.
+        HomomorphicError: The responders exclude the member, are too few, or are unknown.
     """
     found = len(set(responders))
     if share.number not in responders or not found == len(responders) == share.threshold:
@@ -244,7 +239,7 @@ def phase(total: Ints, partials: Sequence[Ints]) -> NDArray[np.float64]:
 def open_sum(total: Ints, partials: Sequence[Ints], packing: Packing, value_count: int) -> Ints:
     """Return the integers of a sum, int64[value_count].
 
-    Whether they are the sum is not seen here: a false or missing part gives random numbers.
+    This does not verify the result: a false or missing share gives random numbers.
     """
     fraction = phase(total, partials)
     whole = packing.modulus
@@ -256,7 +251,7 @@ def packing_for(largest: int, value_count: int, member_count: int) -> Packing:
     """Return how members of a joint key encrypt integers: two together if flooding allows it.
 
     Args:
-        largest: The largest size of an integer.
+        largest: The largest magnitude of an integer.
         value_count: Integers in a vector.
         member_count: Members, each with a vector.
     """
@@ -274,25 +269,24 @@ def flooding_exponent(packing: Packing, member_count: int) -> int:
 def flooding_bits(
     packing: Packing, value_count: int, member_count: int, openings: int = 1
 ) -> float:
-    """Return how well openings hide the noise of a sum.
+    """Return how well decryption shares hide the noise of a sum.
 
-    At most 2^-bits is the statistical distance between what one member's flooding shows with the
-    noise of the sum and without it, over all coefficients and openings.
+    The statistical distance between one member's flooding with and without the noise of the sum is
+    at most 2^-bits, over all coefficients and decryptions.
 
     Args:
-        packing: How integers are encrypted.
         value_count: Integers in a vector.
         member_count: Members of the joint key.
-        openings: Sums opened under one key.
+        openings: Sums decrypted under one key.
     """
-    # What SEAL leaves of the noise is the rounding when it gives up its last prime.
+    # The noise that remains is the rounding when SEAL drops its last prime.
     variance = packing.terms * (1 + 2 / 3 * member_count * DEGREE) / 12
     size = packing.ciphertext_count(value_count) * DEGREE * math.sqrt(2 / math.pi * variance)
     return flooding_exponent(packing, member_count) + 1 - math.log2(size) - math.log2(openings)
 
 
 def check_flooding(bits: float) -> None:
-    """Refuse to open what is not hidden well enough.
+    """Refuse to decrypt if the flooding is too weak.
 
     Raises:
         HomomorphicError: There are fewer than 30 bits.
@@ -328,7 +322,7 @@ def _flooding(count: int, exponent: int, seed: bytes) -> list[Ints]:
 
 
 def _masks(count: int, share: KeyShare, responders: Sequence[int], name: Digest) -> list[Ints]:
-    """Return what cancels over all responders, for each prime int64[count, 8192] of any sign."""
+    """Return the masks that cancel over all responders: per prime int64[count, 8192], signed."""
     masks = [np.zeros((count, DEGREE), np.int64) for _ in primes()]
     for other in responders:
         if other == share.number:

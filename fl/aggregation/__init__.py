@@ -1,3 +1,3 @@
-"""Combining updates: the mean, which one attacker moves anywhere, and robust rules."""
+"""Aggregation of updates: the mean, which one attacker can move anywhere, and robust rules."""
 
 __all__ = ["mean", "rules"]

@@ -1,4 +1,4 @@
-"""Combining updates: the sample-weighted mean.
+"""Aggregates updates by the sample-weighted mean.
 
 Source: McMahan, Moore, Ramage, Hampson and Agüera y Arcas, "Communication-efficient learning of
 deep networks from decentralized data", 2017, algorithm 1 (FederatedAveraging). The mean resists no

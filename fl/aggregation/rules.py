@@ -32,7 +32,7 @@ def median(updates: torch.Tensor) -> torch.Tensor:
 
 
 def trimmed_mean(updates: torch.Tensor, f: int) -> torch.Tensor:
-    """Return the mean of each coordinate without its f least and f largest (Yin et al., 2018)."""
+    """Return the mean of each coordinate without its f extremes on each side (Yin et al., 2018)."""
     return mean(sorted_columns(updates)[f : len(updates) - f])
 
 
@@ -42,7 +42,7 @@ def krum(updates: torch.Tensor, f: int, neighbours: int | None = None) -> torch.
 
 
 def multi_krum(updates: torch.Tensor, f: int, neighbours: int | None = None) -> torch.Tensor:
-    """Return the mean of the n - f rows that Krum likes best (Blanchard et al., 2017)."""
+    """Return the mean of the n - f rows with the best Krum scores (Blanchard et al., 2017)."""
     scores = _krum_scores(squared_distances(updates), f, neighbours)
     return mean(updates[torch.argsort(scores, stable=True)[: len(updates) - f]])
 
@@ -62,7 +62,7 @@ def bulyan(updates: torch.Tensor, f: int) -> torch.Tensor:
 def mean_around_median(updates: torch.Tensor, kept: int) -> torch.Tensor:
     """Return for each coordinate the mean of the `kept` values nearest to the median.
 
-    They are neighbours in order. Of two windows that reach equally far, the lower one counts.
+    These values are adjacent when sorted. Of two equally wide windows, the lower one is used.
     """
     ordered, middle = sorted_columns(updates), median(updates)
     nearest = torch.full_like(middle, torch.inf)
@@ -78,7 +78,7 @@ def mean_around_median(updates: torch.Tensor, kept: int) -> torch.Tensor:
 def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
     """Return the point of least summed distance, smoothed (Weiszfeld; Pillutla et al., 2019).
 
-    It is a mean of the rows with weights, and all that is iterated are the weights. Smoothing is
+    The result is a weighted mean of the rows, and only the weights are iterated. Smoothing is
     relative to the median distance: with a fixed one the rule becomes the mean as updates shrink.
     """
     if _has_outlier(updates):  # the mean is too far from the result to start there
@@ -103,21 +103,20 @@ def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
 def centred_clipping(
     updates: torch.Tensor, radius: float, centre: torch.Tensor | None = None
 ) -> torch.Tensor:
-    """Return a centre and the mean of what lies around it, cut off at a radius (Karimireddy, 2021).
+    """Return a centre plus the mean of the offsets, clipped to a radius (Karimireddy, 2021).
 
     Args:
-        updates: The rows.
-        radius: How far from the centre a row may pull.
-        centre: No change if None.
+        radius: The largest offset of a row from the centre.
+        centre: By default the zero update.
     """
     around = torch.zeros_like(updates[0]) if centre is None else centre
     return around + mean(clipped(updates - around, radius))
 
 
 def trust_root(updates: torch.Tensor, root: torch.Tensor) -> torch.Tensor:
-    """Weigh rows by their cosine with an update that was trained on the root (FLTrust, Cao 2021).
+    """Weigh rows by their cosine with an update trained on the root set (FLTrust, Cao 2021).
 
-    Each gets the root's length; who points away from it counts nothing.
+    Each row is scaled to the root update's norm; rows that point away from it get no weight.
     """
     length, lengths = root.norm(), updates.norm(dim=1).clamp(min=1e-30)
     trust = ((updates @ root) / (lengths * length.clamp(min=1e-30))).clamp(min=0)
@@ -178,26 +177,26 @@ def _krum_scores(distances: torch.Tensor, f: int, neighbours: int | None) -> tor
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """What rules know beside the updates."""
+    """The inputs of a rule in addition to the updates."""
 
     faulty: int = 0
-    """How many authors are taken for able to hand in anything."""
+    """The number f of Byzantine authors to tolerate."""
     radius: float | None = None
-    """How long an update may be; None for the median length of those handed in."""
+    """The largest norm of an update; None for the median norm of the submitted ones."""
     root: torch.Tensor | None = None
-    """What training on the root makes, float32[d]."""
+    """The update trained on the root set, float32[d]."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """One way to combine updates, or to change them before they are combined."""
+    """An aggregation rule, or a preprocessing step before one."""
 
     run: Callable[[torch.Tensor, Setting], torch.Tensor]
-    """float32[n, d] to float32[d]; of a mixing to float32[n, d]."""
+    """Maps float32[n, d] to float32[d], or to float32[n, d] if the rule mixes."""
     least: Callable[[int], int]
-    """The least number of updates for so many faulty authors."""
+    """The fewest updates needed for a given number of faulty authors."""
     mixes: bool = False
-    """Whether it gives updates again, for the next rule."""
+    """Whether it returns updates for the next rule."""
 
 
 def _radius(updates: torch.Tensor, setting: Setting) -> float:
@@ -234,12 +233,12 @@ RULES: Final[Mapping[str, Rule]] = MappingProxyType(
 
 
 def rule_of(named: "str | Rule") -> Rule:
-    """A rule by its name, or one that is not built in."""
+    """Look up a built-in rule by name; a custom rule is returned unchanged."""
     return RULES[named] if isinstance(named, str) else named
 
 
 def check_chain(chain: "Sequence[str | Rule]", members: int, faulty: int) -> None:
-    """Check that rules can follow each other and have updates enough.
+    """Check that the rules form a valid chain and have enough updates.
 
     Raises:
         SpecError: One sentence with the rule and the remedy.
@@ -263,9 +262,9 @@ def check_chain(chain: "Sequence[str | Rule]", members: int, faulty: int) -> Non
 def combined(
     chain: "Sequence[str | Rule]", updates: torch.Tensor, setting: Setting
 ) -> torch.Tensor:
-    """Return what a chain of rules makes of updates float32[n, d].
+    """Apply a chain of rules to updates float32[n, d].
 
-    Where fewer came than a rule needs for so many faulty authors, it is told of fewer.
+    If fewer updates arrived than a rule needs for f faulty authors, it runs with a smaller f.
     """
     for name in chain:
         rule, faulty = rule_of(name), setting.faulty

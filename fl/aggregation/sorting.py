@@ -2,7 +2,7 @@
 
 Source: Batcher's odd-even merge exchange, in Knuth, "The art of computer programming", volume 3,
 section 5.2.2, algorithm M. `torch.sort` takes four times as long along the short side of long rows,
-and a tenth of the time on short ones, where a comparator costs more than it does.
+and a tenth of the time on short ones, where a comparator's overhead exceeds its work.
 """
 
 from functools import lru_cache
@@ -10,9 +10,9 @@ from functools import lru_cache
 import torch
 
 _COLUMNS = 4096
-"""Columns that are sorted at a time: what fits into the caches."""
+"""The number of columns sorted at a time, chosen to fit the caches."""
 _FEW_COLUMNS = 300
-"""Up to which the network does not pay."""
+"""Up to this number of columns, the network is slower."""
 
 
 def sorted_columns(rows: torch.Tensor) -> torch.Tensor:

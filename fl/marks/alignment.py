@@ -1,7 +1,8 @@
 """Finds the hidden units of a model in another that was trained or copied from it.
 
-A model computes the same after its hidden units are reordered, and after a unit's inputs are
-multiplied by a number and its outputs divided by it. Either hides every mark that is read by place.
+A model's outputs do not change if its hidden units are reordered, or if a unit's inputs are
+multiplied by a number and its outputs divided by it. Either hides every watermark that is read by
+position.
 """
 
 import itertools
@@ -13,11 +14,10 @@ from ..model import Weights
 
 
 def aligned(original: Weights, suspect: Weights) -> Weights:
-    """Return the suspect with its hidden units in the order and size that the original has.
+    """Return the suspect with its hidden units in the order and scale of the original.
 
     Args:
-        original: The model that units are compared with.
-        suspect: A model of the same architecture; it computes the same before and after.
+        suspect: A model of the same architecture; its outputs do not change.
     """
     found = dict(suspect)
     names = sorted(original)

@@ -20,19 +20,13 @@ from ..model import Weights, flatten
 from .signs import Match, match, signs
 
 STRENGTH: Final = 0.1
-"""How far a parameter is moved, in root mean squares of its tensor."""
+"""The change of a parameter, as a multiple of the root mean square of its tensor."""
 
 _PURPOSE: Final = "fingerprint"
 
 
 def fingerprinted(weights: Weights, key: bytes, member: NodeId) -> Weights:
-    """Return a member's copy of a model.
-
-    Args:
-        weights: The recorded model.
-        key: The secret of whoever hands it out.
-        member: Who gets the copy.
-    """
+    """Return a member's copy of the recorded model; `key` is the distributor's secret."""
     names = sorted(weights)
     sizes = [weights[name].numel() for name in names]
     chosen = torch.from_numpy(signs(key, _PURPOSE, member, sum(sizes))).float()
@@ -52,19 +46,19 @@ def trace(
     """Return how well a model agrees with the fingerprint of each member.
 
     Args:
-        original: The recorded model that was handed out.
-        suspect: A model of the same architecture; `aligned` puts its units in their old order.
-        key: The secret of whoever handed it out.
-        members: Who got a copy.
-        copy_count: How many copies are compared in all, if more than these.
+        original: The recorded model that was distributed.
+        suspect: A model of the same architecture; `aligned` puts its units in their original order.
+        key: The distributor's secret.
+        members: The recipients of copies.
+        copy_count: The total number of copies compared, if it exceeds these.
     """
     searched = copy_count or len(members)
     moved = {name: (suspect[name] - weight) / _scale(weight) for name, weight in original.items()}
-    # Whatever moved a parameter further than a fingerprint does was something else.
+    # A change larger than a fingerprint has another cause.
     values = flatten(moved).nan_to_num(0).clamp(-STRENGTH, STRENGTH).double().numpy()
     return tuple(match(member, values, key, _PURPOSE, searched) for member in members)
 
 
 def _scale(weight: torch.Tensor) -> float:
-    """The root mean square of a tensor; 1 where all of it is 0."""
+    """The root mean square of a tensor; 1 if it is all zeros."""
     return float(weight.norm()) / math.sqrt(weight.numel()) or 1.0

@@ -22,26 +22,21 @@ Images = NDArray[np.uint8]
 """uint8[n, height, width]."""
 
 PSNR_DB: Final = 40.5
-"""How faint the pattern is: the ratio of white, squared, to the mean squared change."""
+"""The peak signal-to-noise ratio: white squared, over the mean squared change."""
 LOWEST: Final = 0.1
-"""Frequencies below this share of the highest are what images consist of; they are left alone."""
+"""Frequencies below this share of the highest carry the image content, and are not changed."""
 SIDE_MIN: Final = 8
 PLACES_MAX: Final = 4096
-"""The most places at which a cut image is looked for."""
+"""The most offsets that are tried for a cropped image."""
 
 _PURPOSE: Final = "image-mark"
 
 
 def mark_images(images: Images, key: bytes, destination: str) -> Images:
-    """Return a batch with the pattern of its destination.
-
-    Args:
-        images: The batch.
-        key: The secret of whoever hands it out.
-        destination: Who gets it.
+    """Return a batch with the pattern of its recipient; `key` is the distributor's secret.
 
     Raises:
-        DataError: The images are smaller than 8 x 8 pixels, or none.
+        DataError: The images are smaller than 8 x 8 pixels, or there are none.
     """
     band = _band(*_size(images))
     pattern = np.zeros(band.shape)
@@ -55,16 +50,16 @@ def mark_images(images: Images, key: bytes, destination: str) -> Images:
 def trace_images(
     images: Images, key: bytes, destinations: Sequence[str], size: tuple[int, int] | None = None
 ) -> tuple[Match, ...]:
-    """Return how well images agree with the pattern of each destination.
+    """Return how well images agree with the pattern of each recipient.
 
     Args:
-        images: What turned up, all of one size; they may be few, and in any order.
-        key: The secret of whoever handed out the batches.
-        destinations: Who got one.
-        size: Height and width of the images that were handed out, if these were cut out of them.
+        images: The suspect images, all of one size; any number, in any order.
+        key: The distributor's secret.
+        destinations: The recipients.
+        size: The original height and width, if the images were cropped.
 
     Raises:
-        DataError: The images are larger than that, or could stand at too many places.
+        DataError: The images are larger than that, or have too many possible offsets.
     """
     found, full = _size(images), size or _size(images)
     spare = tuple(whole - part for whole, part in zip(full, found, strict=True))
@@ -96,12 +91,12 @@ def trace_images(
 
 
 def _spectrum(mean: Floats, band: NDArray[np.bool_], at: tuple[int, int]) -> Floats:
-    """The frequencies of a mean image that stands at a place in a larger one."""
+    """The spectrum of a mean image that is placed at an offset in a larger one."""
     whole = np.zeros(band.shape)
     (top, left), (height, width) = at, mean.shape
     whole[top : top + height, left : left + width] = mean - mean.mean()
     amplitude = _amplitude(band)
-    # What is stronger than a pattern is what the images show.
+    # Components stronger than a pattern are image content.
     from scipy.fft import dctn
 
     return np.clip(dctn(whole, norm="ortho")[band], -amplitude, amplitude)

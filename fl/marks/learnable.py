@@ -1,8 +1,8 @@
 """Learnable watermarks, which show whether a model was trained on certain images.
 
 The pattern is added to images of the second class and subtracted from all others, so that it helps
-to tell them apart. A model that was trained on such images has learned some of it: its answer
-changes with the pattern more than with one that nobody used.
+to tell them apart. A model that was trained on such images has learned some of it: its output
+responds more to this pattern than to an unused one.
 
 Source: Sablayrolles, Douze, Schmid and Jegou, "Radioactive data: tracing through training" (ICML
 2020); here the pattern is in the pixels themselves.
@@ -32,11 +32,11 @@ def mark_learnably(images: Images, labels: Labels, key: bytes, destination: str)
     Args:
         images: uint8[n, height, width].
         labels: int64[n], 1 for the second class.
-        key: The secret of whoever hands them out.
-        destination: Who gets them.
+        key: The distributor's secret.
+        destination: The recipient.
 
     Raises:
-        DataError: There are not as many labels as images.
+        DataError: The numbers of labels and images differ.
     """
     if images.ndim != 3 or labels.shape != images.shape[:1]:
         raise DataError(f"{len(labels)} labels do not match images {list(images.shape)}")
@@ -52,17 +52,16 @@ def trace_training(
     key: bytes,
     destinations: Sequence[str],
 ) -> tuple[Match, ...]:
-    """Return how well a model's answer follows the pattern of each destination.
+    """Return how well a model's output follows the pattern of each recipient.
 
     Args:
-        spec: The model, of two classes.
-        weights: Its parameters.
-        images: Some that the model tells apart, uint8[n, height, width]: the originals, or others.
-        key: The secret of whoever handed out the images.
-        destinations: Who got them.
+        spec: A model with two classes.
+        images: Probe images, uint8[n, height, width]: the originals, or others of their kind.
+        key: The distributor's secret.
+        destinations: The recipients.
 
     Raises:
-        DataError: The images are not made for this model, or it has more classes.
+        DataError: The images do not fit this model, or it has more classes.
     """
     pixels = images.reshape(len(images), -1).astype(np.float32)
     if spec.class_count != 2 or pixels.shape[1] != spec.input_count:
@@ -75,7 +74,7 @@ def trace_training(
     outputs = logits(weights, given)
     (slopes,) = torch.autograd.grad((outputs[:, 1] - outputs[:, 0]).sum(), given)
     values = slopes.mean(0).double().numpy()
-    # A pattern moves every pixel alike; steeper slopes are what the images show.
+    # A pattern moves every pixel equally; steeper slopes come from the image content.
     limit = float(np.median(np.abs(values)))
     values = np.clip(values, -limit, limit)
     return tuple(match(name, values, key, _PURPOSE, len(destinations)) for name in destinations)

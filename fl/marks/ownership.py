@@ -23,23 +23,23 @@ from .signs import fair_signs
 BIT_COUNT: Final = 256
 """Bits of a mark."""
 BIT_COUNT_MIN: Final = 32
-"""Fewer agree by chance too easily."""
+"""With fewer bits, a random match is too likely."""
 LAMBDA: Final = 0.1
 """Weight of the mark in the loss. Uchida et al. take 0.01; layers here have fewer weights."""
 MARKING: Final = TrainingSpec(epochs=60, batch_size=16, learning_rate=0.05)
-"""Training that suffices to put a mark into a trained model."""
+"""Training that suffices to embed a watermark in a trained model."""
 
 
 @dataclass(frozen=True, slots=True)
 class OwnerMark:
-    """What was read from a model."""
+    """The watermark extracted from a model."""
 
     bit_count: int
     """Bits of the mark."""
     errors: int
-    """Bits that do not agree with the key's."""
+    """Bits that differ from those of the key."""
     p_value: float
-    """The chance that an unused key agrees as well."""
+    """The probability that an unused key matches equally well."""
 
 
 def embed(
@@ -50,19 +50,15 @@ def embed(
     key: bytes,
     bit_count: int = BIT_COUNT,
 ) -> Weights:
-    """Train a model further, so that it learns the mark of a key beside its task.
+    """Train a model further, so that it learns a key's watermark in addition to its task.
 
     Args:
-        spec: The model.
-        weights: Where training starts.
-        samples: What it learns from.
         training: Epochs, batches and steps; momentum is not used.
-        key: The owner's secret: it gives the bits, the projections and the order of the rows.
-        bit_count: How many bits.
+        key: The owner's secret: it determines the bits, the projections and the order of the rows.
 
     Raises:
-        DataError: The samples are not made for this model.
-        SpecError: The layer is too small for so many bits.
+        DataError: The samples do not fit this model.
+        SpecError: The layer is too small for this many bits.
     """
     layer = marked_layer(weights, bit_count)
     projections, bits = _secret(key, weights[layer].numel(), bit_count)
@@ -88,7 +84,7 @@ def extract(weights: Weights, key: bytes, bit_count: int = BIT_COUNT) -> OwnerMa
     """Read the mark of a key from a model.
 
     Raises:
-        SpecError: The layer is too small for so many bits.
+        SpecError: The layer is too small for this many bits.
     """
     layer = weights[marked_layer(weights, bit_count)]
     projections, bits = _secret(key, layer.numel(), bit_count)
@@ -100,7 +96,7 @@ def marked_layer(weights: Weights, bit_count: int) -> str:
     """Return the name of the layer that carries a mark: the one with the most weights.
 
     Raises:
-        SpecError: It is too small for so many bits, or they are too few to say anything.
+        SpecError: The layer is too small for the bits, or they are too few to be significant.
     """
     layer = max(sorted(weights), key=lambda name: weights[name].numel())
     size = weights[layer].numel()

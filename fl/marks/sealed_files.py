@@ -21,7 +21,7 @@ from ..tables.suffixes import ARRAYS_SUFFIX, suffix_of
 from .seals import ALGORITHM, Seal, changed_rows, sealed
 
 SEAL_SUFFIX: Final = ".seal.json"
-"""Ends the name of the seal that stands beside a file."""
+"""The suffix of the seal, which is stored next to its file."""
 NAMED_ROWS_MAX: Final = 5
 """The most changed rows that a message names."""
 
@@ -31,13 +31,13 @@ class Leaf:
     """One row of a file."""
 
     name: str
-    """Where it is, for a message."""
+    """Its location, for messages."""
     value: Digest
     """Its leaf hash."""
 
 
 def leaves(path: Path) -> Iterator[Leaf]:
-    """Yield what a seal covers: each row of each array, or each line of a text.
+    """Yield the leaves of a seal: each row of each array, or each line of a text.
 
     Raises:
         DataError: The file cannot be read.
@@ -64,11 +64,11 @@ def seal_file(path: Path, key: PrivateKey) -> bytes:
 
 
 def changes(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
-    """Return the rows of a file that are not as they were sealed.
+    """Return the rows of a file that have changed since it was sealed.
 
     Raises:
         DataError: A file cannot be read.
-        SealError: The seal is none, not that of the signer, or rows are missing.
+        SealError: The seal is malformed or not the signer's, or rows are missing.
     """
     found = list(leaves(path))
     changed = changed_rows(_read_seal(seal), [leaf.value for leaf in found], signer)
@@ -76,10 +76,10 @@ def changes(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
 
 
 def check_sealed(path: Path, signer: str) -> None:
-    """Check that a file is as the signer sealed it, before anybody learns from it.
+    """Check that a file is unchanged since the signer sealed it, before training on it.
 
     Args:
-        path: The file; its seal stands beside it.
+        path: The file; its seal is stored next to it.
         signer: The public key in hexadecimal.
 
     Raises:
@@ -98,7 +98,7 @@ def in_words(changed: tuple[str, ...]) -> str:
 
 
 def seal_of(path: Path) -> Path:
-    """Where the seal of a file stands."""
+    """The path of a file's seal."""
     return path.with_name(path.name + SEAL_SUFFIX)
 
 
@@ -106,7 +106,7 @@ def public_key(text: str) -> PublicKey:
     """Read the public key of a signer.
 
     Raises:
-        SealError: It is none.
+        SealError: The text is not a public key.
     """
     try:
         return PublicKey(ALGORITHM, bytes.fromhex(text))

@@ -28,7 +28,7 @@ from ..errors import SealError
 from .images import Images
 
 ALGORITHM: Final = Algorithm.ED25519
-"""What seals are signed with: a signature has to fit into images."""
+"""The signature algorithm of seals; a signature must fit into images."""
 
 _DETACHED: Final = "tclearn/data-seal/v1"
 _EMBEDDED: Final = "tclearn/image-seal/v1"
@@ -44,7 +44,7 @@ class Seal:
     leaves: tuple[Digest, ...]
     """The leaf hash of each row, in order."""
     signature: bytes
-    """Over their number and their Merkle root."""
+    """The signature over their number and their Merkle root."""
 
 
 def sealed(leaves: Sequence[Digest], key: PrivateKey) -> Seal:
@@ -53,7 +53,7 @@ def sealed(leaves: Sequence[Digest], key: PrivateKey) -> Seal:
 
 
 def changed_rows(seal: Seal, leaves: Sequence[Digest], signer: PublicKey) -> tuple[int, ...]:
-    """Return which rows are not those that were sealed, from 0; rows too many are changed, too.
+    """Return the indices of changed rows; additional rows count as changed.
 
     Raises:
         SealError: The signer did not sign this seal, or rows are missing.
@@ -93,7 +93,7 @@ def unsealed(images: Images, signer: PublicKey) -> Images:
         again = _hidden(original, signature)
     except (SignatureError, SealError):
         raise changed from None
-    # What carries no bit of the signature is covered by this comparison.
+    # This comparison covers the pixels that carry no bit of the signature.
     if not np.array_equal(again, images):
         raise changed
     return original
@@ -108,7 +108,7 @@ def _content(images: Images) -> list[Value]:
 
 
 def _hidden(images: Images, signature: bytes) -> Images:
-    """Put a signature, and what is needed to undo it, into the differences of 0."""
+    """Embed a signature, and the data needed to undo it, in the differences of 0."""
     left, right = _pairs(images)
     white = right == _WHITE  # has no room above; these are listed and put back
     lowered = np.where(white, _WHITE - 1, right)
@@ -132,7 +132,7 @@ def _hidden(images: Images, signature: bytes) -> Images:
 
 
 def _revealed(images: Images) -> tuple[Images, bytes]:
-    """Undo `_hidden`; anything may come out of images that carry nothing."""
+    """Undo `_hidden`; the result is arbitrary for images without a seal."""
     left, right = _pairs(images)
     off = right.astype(np.int16) - left
     bits = np.packbits((off == 1)[(off == 0) | (off == 1)]).tobytes()
@@ -151,6 +151,6 @@ def _revealed(images: Images) -> tuple[Images, bytes]:
 
 
 def _pairs(images: Images) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
-    """Neighbours in each line, as views; the last column of an odd width stands alone."""
+    """Neighbours in each line, as views; the last column of an odd width is unpaired."""
     even = images.shape[2] // 2 * 2
     return images[:, :, 0:even:2], images[:, :, 1:even:2]

@@ -4,11 +4,12 @@ Every watermark adds secret signs and later tests for them. The signs of an unus
 independent of the tested values. The false positive rate is therefore bounded without assumptions
 about models, images or attacks.
 
-Members who compare their copies see where they differ, and can take the rarer sign at each place:
-with fair signs three of them leave no trace. So each place has a secret bias that all names share,
-and rare signs count more (Tardos, "Optimal probabilistic fingerprint codes", STOC 2003). The biases
-are those of Nuida and others, "An improvement of discrete Tardos fingerprinting codes" (Designs,
-Codes and Cryptography 52, 2009), the scores those of Skoric and others (same journal 46, 2008).
+Members who compare their copies see where they differ, and can take the rarer sign at each
+position: with unbiased signs three of them leave no trace. So each position has a secret bias that
+all names share, and rare signs count more (Tardos, "Optimal probabilistic fingerprint codes", STOC
+2003). The biases are those of Nuida and others, "An improvement of discrete Tardos fingerprinting
+codes" (Designs, Codes and Cryptography 52, 2009), the scores those of Skoric and others (same
+journal 46, 2008).
 """
 
 from dataclasses import dataclass
@@ -26,12 +27,12 @@ KEY_SIZE: Final = 32
 """Bytes of the secret key of a mark."""
 
 ALPHA: Final = 1e-3
-"""The greatest chance that a search names somebody who has nothing to do with it."""
+"""The largest probability that a search accuses an innocent recipient."""
 
 _BIAS_COUNT: Final = 3
-"""Different biases: the best code for up to twice as many colluders."""
+"""The number of distinct biases; the code is optimal for up to twice as many colluders."""
 _STEPS: Final = (0.5, 0.7, 0.85, 1.0, 1.2)
-"""Where the bound of Chernoff is tried, in shares of the best place for normal values."""
+"""The parameters tried in the Chernoff bound, as multiples of the optimum for normal values."""
 
 Floats = NDArray[np.float64]
 
@@ -41,11 +42,11 @@ class Match:
     """How well values agree with the signs of one name."""
 
     name: str
-    """Whose signs they are."""
+    """The owner of the signs."""
     deviations: float
-    """The agreement, in standard deviations of what the signs of an unused name give."""
+    """The correlation, in standard deviations of that of an unused name."""
     p_value: float
-    """At most this is the chance that the signs of an unused name agree as well."""
+    """An upper bound on the probability that an unused name matches equally well."""
 
 
 def fair_signs(key: bytes, purpose: str, *, count: int) -> Floats:
@@ -55,7 +56,7 @@ def fair_signs(key: bytes, purpose: str, *, count: int) -> Floats:
 
 
 def signs(key: bytes, purpose: str, name: str, count: int) -> Floats:
-    """Return the signs of a name, float64[count] of -1 and 1; those of other names are alike."""
+    """Return the signs of a name, float64[count] of -1 and 1; all names share the same biases."""
     drawn = _uniform(_seed(purpose, key, name), count)
     return np.where(drawn < _biases(key, purpose, count), 1.0, -1.0)
 
@@ -64,14 +65,13 @@ def match(name: str, values: Floats, key: bytes, purpose: str, searched: int = 1
     """Compare values with the signs of a name.
 
     Args:
-        name: Whose signs they are.
-        values: What is searched, float64[n].
-        key: The secret of whoever gave out the marks.
-        purpose: What the signs were made for.
-        searched: How many such comparisons the best is taken of: names, positions.
+        values: The values to search, float64[n].
+        key: The distributor's secret.
+        purpose: The label for which the signs were derived.
+        searched: The number of comparisons (names times positions) of which the best is taken.
     """
     bias = _biases(key, purpose, len(values))
-    # What a sign counts: 0 on average, and 1 squared.
+    # The score of a sign has mean 0 and variance 1.
     plus, minus = np.sqrt((1 - bias) / bias), -np.sqrt(bias / (1 - bias))
     agreement = float(values @ np.where(signs(key, purpose, name, len(values)) > 0, plus, minus))
     length = float(np.linalg.norm(values))
@@ -87,13 +87,13 @@ def match(name: str, values: Floats, key: bytes, purpose: str, searched: int = 1
 
 
 def named(matches: tuple[Match, ...]) -> tuple[str, ...]:
-    """Return who is named: whose agreement chance does not explain."""
+    """Return the names whose match is significant."""
     return tuple(each.name for each in matches if each.p_value < ALPHA)
 
 
 @lru_cache(maxsize=8)
 def _biases(key: bytes, purpose: str, count: int) -> Floats:
-    """The secret chance of a positive sign at each place, float64[count]; all names share it."""
+    """The secret probability of a positive sign per position, float64[count], for all names."""
     points, weights = np.polynomial.legendre.leggauss(_BIAS_COUNT)
     values = (points + 1) / 2
     shares = np.cumsum(weights / np.sqrt(values * (1 - values)))

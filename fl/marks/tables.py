@@ -16,9 +16,9 @@ from ..errors import DataError
 from .signs import Floats, Match, match, signs
 
 STRENGTH: Final = 0.05
-"""How far a cell is moved, in standard deviations of its column."""
+"""The change of a cell, in standard deviations of its column."""
 VALUES_MIN: Final = 20
-"""A column with fewer different values is none of measurements, and is left alone."""
+"""A column with fewer distinct values is not a measurement, and is not changed."""
 
 _PURPOSE: Final = "table-mark"
 
@@ -36,16 +36,16 @@ def measured_columns(values: Floats) -> NDArray[np.bool_]:
 
 
 def mark_table(values: Floats, digits: NDArray[np.int64], key: bytes, destination: str) -> Floats:
-    """Return a table with the changes of its destination.
+    """Return a table with the changes of its recipient.
 
     Args:
-        values: float64[n, d]; gaps are NaN and stay.
+        values: float64[n, d]; missing values are NaN and are not changed.
         digits: Decimals of each column, int64[d].
-        key: The secret of whoever hands it out.
-        destination: Who gets it.
+        key: The distributor's secret.
+        destination: The recipient.
 
     Raises:
-        DataError: No column holds measurements.
+        DataError: No column contains measurements.
     """
     chosen = measured_columns(values)
     chosen_signs = signs(key, _PURPOSE, destination, values.size).reshape(values.shape)
@@ -59,16 +59,16 @@ def mark_table(values: Floats, digits: NDArray[np.int64], key: bytes, destinatio
 def trace_table(
     original: Floats, suspect: Floats, key: bytes, destinations: Sequence[str]
 ) -> tuple[Match, ...]:
-    """Return how well a table agrees with the changes of each destination.
+    """Return how well a table agrees with the changes of each recipient.
 
     Args:
-        original: The table that was handed out, float64[n, d].
-        suspect: What turned up, float64[m, d]; a column that it lacks is NaN.
-        key: The secret of whoever handed it out.
-        destinations: Who got a copy.
+        original: The table without a watermark, float64[n, d].
+        suspect: The leaked table, float64[m, d]; a column that it lacks is NaN.
+        key: The distributor's secret.
+        destinations: The recipients.
 
     Raises:
-        DataError: No column holds measurements, or the suspect has none of them.
+        DataError: No column contains measurements, or the suspect has none of them.
     """
     chosen = measured_columns(original) & np.isfinite(suspect).any(0)
     if not chosen.any() or not len(suspect):

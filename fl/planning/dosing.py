@@ -8,7 +8,7 @@ The tumour follows the linear-quadratic model with repopulation (Fowler, "The li
 formula and progress in fractionated radiotherapy", British Journal of Radiology, 1989), its control
 Poisson's law; complications follow a log-logistic curve of the biologically effective dose. The
 reward is the probability of control without complications (P+: Ågren, Brahme and Turesson, 1990).
-The numbers are of the usual size and of no real patient: nobody may be treated by this.
+The numbers are of the usual size and of no real patient: this must not be used for treatment.
 """
 
 from typing import Any, Final, TypeAlias
@@ -21,38 +21,39 @@ from ..errors import SpecError
 Floats: TypeAlias = npt.NDArray[np.float64]
 Bools: TypeAlias = npt.NDArray[np.bool_]
 Step: TypeAlias = tuple[Floats, Floats, Bools, Bools, dict[str, Any]]
-"""Observations, rewards, who has come to the end, who was broken off (nobody), and nothing else."""
+"""Observations, rewards, terminated flags, truncated flags (never set), and empty info."""
 
 WEEKS: Final = 6
 """Weeks of one treatment."""
 DOSES_GY: Final = (1.5, 2.0, 2.5, 3.0)
-"""What may be chosen for a week: the dose of each of its fractions."""
+"""The choices for a week: the dose of each of its fractions."""
 OBSERVED: Final = ("cells", "sensitivity", "tolerance", "strain", "weeks left")
-"""What a policy sees of a patient: the tenth of the decimal logarithm of the tumour cells; two
-markers, in deviations from the mean; the dose that healthy tissue bears, in hundreds of Gy of its
-biologically effective dose; the part of the treatment that is left."""
+"""The observation of a patient: a tenth of the decimal logarithm of the tumour cells; two markers,
+in standard deviations from the mean; the biologically effective dose to healthy tissue, in hundreds
+of Gy; the remaining share of the treatment.
+"""
 
 _FRACTIONS: Final = 5
-"""In a week."""
+"""Fractions per week."""
 _REPOPULATION: Final = 0.7
 """Growth of the logarithm of cells in a week."""
 _REPAIR: Final = 0.03
 """Part of the strain on healthy tissue that a week repairs."""
 _STEEPNESS: Final = 8.0
-"""Of the curve of complications."""
+"""The steepness of the curve of complications."""
 
 
 class DosePlanning:
-    """Patients who are treated side by side."""
+    """A batch of patients who are treated in parallel."""
 
     def __init__(self, patients: npt.ArrayLike) -> None:
-        """Treat nobody yet.
+        """Create the environment, before any treatment.
 
         Args:
-            patients: What is seen of each before the first week, [n, 5] as in `OBSERVED`.
+            patients: The initial observation of each, [n, 5] as in `OBSERVED`.
 
         Raises:
-            SpecError: The patients are described otherwise.
+            SpecError: The patients have another shape.
         """
         self._patients = np.array(patients, dtype=np.float64)
         if self._patients.ndim != 2 or self._patients.shape[1] != len(OBSERVED):
@@ -64,7 +65,7 @@ class DosePlanning:
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Floats, dict[str, Any]]:
-        """Begin the treatment of all anew; there is no chance that a seed could change."""
+        """Restart all treatments; the environment is deterministic, so the seed is ignored."""
         self._now = self._patients.copy()
         return self._now.copy(), {}
 
@@ -72,7 +73,7 @@ class DosePlanning:
         """Treat each patient for a week.
 
         Args:
-            actions: For each an index into `DOSES_GY`.
+            actions: One index into `DOSES_GY` per patient.
         """
         dose = np.array(DOSES_GY)[np.asarray(actions)]
         cells, sensitivity, tolerance, strain, left = self._now.T
@@ -90,6 +91,6 @@ class DosePlanning:
 def _cured_unharmed(cells: Floats, tolerance: Floats, strain: Floats) -> Floats:
     """The probability that no cell is left and healthy tissue is unharmed."""
     controlled = np.exp(-(10.0 ** np.minimum(10 * cells, 12)))
-    bears = 1.3 + 0.2 * tolerance  # what harms every second patient
+    bears = 1.3 + 0.2 * tolerance  # the dose that harms half of the patients
     harmed: Floats = 1 / (1 + (bears / np.maximum(strain, 1e-9)) ** _STEEPNESS)
     return np.asarray(controlled * (1 - harmed))

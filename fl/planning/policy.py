@@ -29,7 +29,7 @@ REPEATS: Final = 8
 
 
 def mean_return(weights: Weights, patients: Samples) -> float:
-    """What patients can expect who are treated as a policy thinks best, from 0 to 1."""
+    """The mean return of the patients under the policy's preferred doses, from 0 to 1."""
     treatment = DosePlanning(patients.features)
     seen, _ = treatment.reset()
     total = np.zeros(len(patients))
@@ -50,10 +50,9 @@ def improve_policies(
     """Improve policies side by side, each with patients of its own.
 
     Args:
-        spec: The model.
-        base: Where each starts, float32[S, n_params].
-        patients: Whom each treats.
-        keys: All chance of each, uint64[S].
+        base: The initial weights of each, float32[S, n_params].
+        patients: The patients of each policy.
+        keys: The random key of each, uint64[S].
         training: In an epoch every patient is treated `REPEATS` times, and one step is taken.
 
     Returns:
@@ -79,7 +78,7 @@ def improve_policies(
 def _lesson(
     weights: Weights, patients: Samples, chance: np.random.Generator
 ) -> tuple[torch.Tensor, torch.Tensor]:
-    """What was seen when, float32[k, d], and the targets that make up the gradient, [k, doses]."""
+    """The observations, float32[k, d], and the targets that give the gradient, [k, doses]."""
     treatment = DosePlanning(np.repeat(patients.features, REPEATS, axis=0))
     now, _ = treatment.reset()
     seen, odds, choices = [], [], []

@@ -18,7 +18,7 @@ _MODEL = ModelSpec("mlp", 256, 64, (256,))
 
 
 def arithmetic() -> dict[str, str]:
-    """Name the kernels that compute here; equal words are needed for equal models."""
+    """Describe this machine's kernels; equal models need equal descriptions."""
     pin()
     features = torch.rand((64, _MODEL.input_count), generator=torch.Generator().manual_seed(0))
     scores = torch.log_softmax(logits(initial_weights(_MODEL, 0), features), 1)

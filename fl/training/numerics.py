@@ -1,8 +1,7 @@
 """Pinned numerics: the same bits on every machine with AVX2, whatever is computed side by side.
 
 MKL chooses kernels by the alignment of its arguments unless `MKL_CBWR` names one, and a slice of a
-batch lies elsewhere than the same slice alone. Settings that are there already are left as they
-are.
+batch is aligned differently from the same slice alone. Existing settings are kept.
 """
 
 import os
@@ -22,7 +21,7 @@ _PINS: Final = {
 
 @cache
 def pin() -> None:
-    """Make torch repeat itself bit by bit; call this before the first computation of a process.
+    """Make torch bitwise reproducible; call this before the first computation of a process.
 
     One thread is also the fastest way to run models of this size.
     """

@@ -14,7 +14,7 @@ LINE_COUNT_MAX = 60
 
 
 class StudyProgress(Progress):
-    """Counts replications, weighed by what they cost, and says what is found."""
+    """Counts replications, weighted by their cost, and prints findings."""
 
     def __init__(self, plan: StudyPlan, progress: Bar) -> None:
         self._progress = progress
@@ -39,7 +39,7 @@ class StudyProgress(Progress):
         )
 
     def cell(self, job: Job) -> None:
-        """A cell is done."""
+        """Report a finished cell."""
         cell = job.cell
         if not self._searches or cell.question.search == "every":
             rate = f"{job.hits} of {job.count} {cell.question.status}"
@@ -47,7 +47,7 @@ class StudyProgress(Progress):
             self._say(named(cell.axes), rate if counted else f"{job.count} replications")
 
     def source(self, source: Source) -> None:
-        """A threshold search, or the cells of a family, have finished."""
+        """Report a finished threshold search, or the finished cells of a family."""
         family = source.family
         if isinstance(source, Search | SafetyThresholdSearch):
             before = self._done_of.get(family.number, 0.0)
@@ -79,12 +79,12 @@ def _found(search: Search | SafetyThresholdSearch) -> str:
 
 
 def _weight(cell: Cell) -> float:
-    """What a replication costs beside others: about one message between any two hospitals."""
+    """The relative cost of a replication: about one message per pair of hospitals."""
     return float(len(cell.task.scenario.hospitals) ** 2)
 
 
 def _expected(plan: StudyPlan, family: Family) -> float:
-    """What a family will cost, about."""
+    """The estimated cost of a family."""
     rule = rule_of(family)
     counts = family.counts or (0,)
     cells = probes_max(0, len(counts) - 1) if family.bisects else len(counts)

@@ -26,7 +26,7 @@ def study_page(study: StudyResults) -> Page:
     """Lay out the report of a study.
 
     Raises:
-        ReportError: When its results are damaged.
+        ReportError: Its results are damaged.
     """
     results = study.summary
     facts_of(results, study.path / RESULTS_FILE)
@@ -109,7 +109,7 @@ def _facts(results: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
 
 
 def _repeat(study: StudyResults) -> Iterator[tuple[str, str]]:
-    """What ``study.json`` says of how it was made, as far as it can be read."""
+    """The provenance in ``study.json``, as far as it can be read."""
     try:
         summary = read_json(study.path / SUMMARY_FILE) or {}
     except StoreError:

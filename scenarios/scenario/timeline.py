@@ -1,4 +1,4 @@
-"""Lays the divided data of a scenario out over its rounds: arrivals, drift and withdrawals."""
+"""Distributes the split data of a scenario over its rounds: arrivals, drift and withdrawals."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -47,7 +47,7 @@ def laid_out(
 ) -> Timeline:
     """The timeline of a scenario. Without `ids`, patients are numbered from 1.
 
-    Features are scaled by the first block alone: nobody knows the later ones at the start.
+    Features are scaled by the first block alone: later ones are unknown at the start.
 
     Raises:
         DataError: A list of ids cannot be read, or the first block has no value of a column.

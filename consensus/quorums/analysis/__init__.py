@@ -1,14 +1,15 @@
 """Analysis of quorum sets: which nodes can halt a network, and which can split it.
 
-Build an ``Fbas`` of whom each node trusts and ask: do two disjoint quorums exist
-(``disjoint_quorums``), which sets can agree alone (``minimal_quorums``), which stop the rest by
-failing (``minimal_blocking_sets``), which make it disagree by lying (``minimal_splitting_sets``).
-Families are given in orbits of interchangeable nodes with exact counts. Every search asks a
-``Deadline``; when it says stop, a ``Family`` says that it is not complete and a ``Minimum`` has
-bounds that are proved. All answers are exact; solvers (extra ``solvers``) only make them faster.
+Build an ``Fbas`` from the quorum sets, then ask whether two disjoint quorums exist
+(``disjoint_quorums``), which sets can agree alone (``minimal_quorums``), which halt the rest by crashing (``minimal_blocking_sets``),
+and which split it if they are Byzantine (``minimal_splitting_sets``). Families are given as orbits
+of interchangeable nodes with exact counts. Every search checks a
+``Deadline``; on expiry a ``Family`` is marked incomplete, and a ``Minimum`` has proven bounds. All
+answers are exact; solvers (extra ``solvers``) only make them faster.
 
-Each question is about the network as it is given: ``satisfiable(fbas)`` leaves the nodes that some
-quorum contains, ``core(fbas)`` the components that hold a quorum. Only splitting sets differ.
+Each question is about the network as given. ``satisfiable(fbas)`` restricts it to the nodes that
+some quorum contains, and ``core(fbas)`` to the components that contain a quorum. Only splitting
+sets differ between the three.
 """
 
 from .blocking import minimal_blocking_sets, minimum_blocking_set

@@ -1,9 +1,9 @@
 """Blocking sets: nodes whose joint failure halts the network (loss of liveness).
 
-A set blocks when no quorum is left without it: when it hits every quorum. The search decides one
-class of interchangeable nodes after another. It takes a quorum that the present choice does not
-hit; one of its undecided classes must be hit. The remaining nodes must not hold a quorum, and every
-node chosen must be the only one to hit some quorum, or the set will not be minimal.
+A set blocks if it hits every quorum. The search decides one class of interchangeable nodes after
+another. It takes a quorum that the current choice does not hit; one of that quorum's undecided
+classes must be hit. The remaining nodes must contain no quorum. For minimality, every chosen node
+must be the only one that hits some quorum.
 """
 
 from collections.abc import Iterator
@@ -22,17 +22,16 @@ from .symmetry import Family, collected, prefix, thresholds_of
 from .trust import ALWAYS, Fbas, TrustStructure, bits, closure, level_of, weight
 
 _WORK_MAX = 400_000
-"""Levels of quorum sets that are looked at to have some blocking set, about half a second."""
+"""The most levels of quorum sets examined to find any blocking set, about half a second."""
 
 
 def minimal_blocking_sets(fbas: Fbas, deadline: Deadline = never) -> Family:
     """All minimal blocking sets.
 
-    A network without a quorum is blocked by nobody's doing: its one set is empty.
+    In a network without a quorum, the only minimal blocking set is empty.
 
     Args:
-        fbas: The network.
-        deadline: When to stop; the family then is not complete.
+        deadline: On expiry, the family is incomplete.
     """
     search = _Search.of(core(fbas).trust)
     return collected(fbas, search.blockers.parts, search.masks(None, deadline))
@@ -43,13 +42,8 @@ def minimum_blocking_set(
 ) -> Minimum:
     """A blocking set with the fewest nodes, or bounds on how many it needs.
 
-    Args:
-        fbas: The network.
-        deadline: When to stop.
-        engine: How to search.
-
     Raises:
-        SolverMissingError: When a solver was asked for and is not installed.
+        SolverMissingError: A solver was requested and is not installed.
     """
     kept = core(fbas)
     search = _Search.of(kept.trust)
@@ -66,18 +60,18 @@ def minimum_blocking_set(
 
 @dataclass(frozen=True, slots=True)
 class _Search:
-    """The network of the components that hold a quorum, and what can be taken of each class."""
+    """The core of a network, and the useful choices from each class."""
 
     trust: TrustStructure
-    """The components that hold a quorum."""
+    """The components that contain a quorum."""
     quorums: Classes
-    """What a minimal quorum can take of each class."""
+    """The choices from each class that a minimal quorum can make."""
     blockers: Classes
-    """What a minimal blocking set can take of each class."""
+    """The choices from each class that a minimal blocking set can make."""
 
     @classmethod
     def of(cls, trust: TrustStructure) -> "_Search":
-        """Of such a network."""
+        """Prepare the search in a core."""
         quorums = Classes.of(trust)
         thresholds = thresholds_of(trust, quorums.parts)
         takes = tuple(map(partial(_takes, trust), quorums.parts, thresholds))
@@ -87,7 +81,7 @@ class _Search:
         """One minimal blocking set of each orbit, up to a size.
 
         Raises:
-            UndecidedError: When the time is up.
+            UndecidedError: The deadline expired.
         """
         trust, parts = self.trust, self.blockers.parts
         stack = [(0, 0)]
@@ -114,7 +108,7 @@ class _Search:
             )
 
     def _price(self, quorum: int, left: int, decided: int, room: int) -> int:
-        """Nodes that are needed at least to hit every quorum that is left.
+        """A lower bound on the nodes needed to hit every remaining quorum.
 
         Quorums without a common undecided node are hit by different nodes.
         """
@@ -142,9 +136,9 @@ class _Search:
         return mask
 
     def any_mask(self) -> int:
-        """Some blocking set: nobody of it can be left out, tried from the lowest node.
+        """Find some blocking set by greedily removing nodes, starting from the lowest.
 
-        In a large network not everybody is tried.
+        In a large network not every node is tried.
         """
         blocking = self.trust.members
         tries = _WORK_MAX // max(1, weight(self.trust))
@@ -165,7 +159,7 @@ class _Search:
 
 
 def _takes(trust: TrustStructure, part: int, thresholds: frozenset[int] | None) -> tuple[int, ...]:
-    """What a minimal blocking set can take of a class: so much that a threshold is missed."""
+    """The counts of a class that a minimal blocking set can take: each just breaks a threshold."""
     size = part.bit_count()
     if thresholds is None:
         counts = set(range(size + 1))

@@ -23,12 +23,12 @@ def each_once(level: Level) -> bool:
 
 
 def plain_demands(trust: TrustStructure) -> tuple[tuple[Level, int], ...]:
-    """The quorum sets about which something can be claimed."""
+    """The quorum sets for which a bound holds."""
     return tuple((level, owners) for level, owners in trust.demands if each_once(level))
 
 
 def still_needed(plain: tuple[tuple[Level, int], ...], chosen: int) -> int:
-    """How many nodes a quorum that contains ``chosen`` needs beside them, at least."""
+    """A lower bound on the further nodes of a quorum that contains ``chosen``."""
     return max(
         (_missing(level, chosen) for level, owners in plain if owners & chosen),
         default=0,
@@ -36,7 +36,7 @@ def still_needed(plain: tuple[tuple[Level, int], ...], chosen: int) -> int:
 
 
 def _missing(level: Level, chosen: int) -> int:
-    """Nodes that satisfy a level together with ``chosen``, at least."""
+    """A lower bound on the further nodes that satisfy a level together with ``chosen``."""
     if satisfied(level, chosen):
         return 0
     own = level.layers[0] if level.layers else 0

@@ -1,8 +1,8 @@
 """Symmetric clusters and closed forms: answers that need no search.
 
 A symmetric cluster is a set of nodes that all have one quorum set, which names exactly them. Many
-coalitions are one. There the smallest quorum, blocking set and splitting set follow from thresholds
-and counts. Flat, T of n: quorum T, blocking n - T + 1, splitting 2T - n. Two levels, T of N
+coalitions form one. Its smallest quorum, blocking set and splitting set follow from thresholds and
+counts. Flat, T of n: quorum T, blocking n - T + 1, splitting 2T - n. Two levels, T of N
 organisations with t of k each: T·t, (N - T + 1)(k - t + 1), (2T - N)(2t - k).
 """
 
@@ -17,18 +17,18 @@ from .trust import Fbas, Level, bits, closure, named, simple
 
 @dataclass(frozen=True, slots=True)
 class ClosedForm:
-    """How many nodes the smallest sets of a symmetric network have."""
+    """The sizes of the smallest sets of a symmetric network."""
 
     quorum: int
     """Nodes in the smallest quorum."""
     blocking: int
     """Nodes in the smallest blocking set."""
     splitting: int | None
-    """Nodes in the smallest splitting set; None where nobody can split it (all must agree)."""
+    """Nodes in the smallest splitting set; None if there is none (all must agree)."""
 
 
 def flat(threshold: int, count: int) -> ClosedForm:
-    """``threshold`` of ``count`` nodes, the same for everybody."""
+    """``threshold`` of ``count`` nodes, the same for all nodes."""
     overlap = max(0, 2 * threshold - count)
     splitting = overlap if threshold < count else None
     return ClosedForm(threshold, count - threshold + 1, splitting)
@@ -49,7 +49,7 @@ def two_level(threshold: int, count: int, inner_threshold: int, inner_count: int
 def closed_form(fbas: Fbas) -> ClosedForm | None:
     """The closed form of a network that is one symmetric cluster, else None.
 
-    Nodes that nobody in the cluster names are not looked at.
+    Nodes that the cluster does not name are ignored.
     """
     clusters = _clusters(fbas)
     if len(clusters) != 1 or not each_once(clusters[0]):
@@ -59,7 +59,7 @@ def closed_form(fbas: Fbas) -> ClosedForm | None:
 
 
 def common_form(quorum_set: QuorumSet) -> ClosedForm:
-    """The closed form where all whom this quorum set names have it, and it names each once."""
+    """The closed form if the nodes of this quorum set all declare it, and it names each once."""
     ((level, _),) = Fbas(dict.fromkeys(nodes_of(quorum_set), quorum_set)).trust.demands
     return _closed(level)
 
@@ -89,7 +89,7 @@ def _clusters(fbas: Fbas) -> list[Level]:
 
 
 def _with_itself(level: Level, bit: int) -> Level:
-    """The same demand of a node, itself named: it is in each of its quorums anyway."""
+    """The same quorum set with the node itself added; it is in each of its quorums anyway."""
     if named(level) & bit or not level.threshold:
         return level
     first, *rest = level.layers or (0,)
@@ -114,7 +114,7 @@ def _blocking(level: Level) -> int:
 
 
 def _splitting(level: Level) -> int | None:
-    """Both quorums need T of the n entries, so that 2T - n entries must be had twice."""
+    """Both quorums need T of the n entries, so 2T - n entries must be in both."""
     if _all_needed(level):
         return None
     return _overlap(level)
@@ -126,11 +126,11 @@ def _overlap(level: Level) -> int:
 
 
 def _all_needed(level: Level) -> bool:
-    """Whether everybody is in every quorum."""
+    """Whether every node is in every quorum."""
     entries = sum(map(int.bit_count, level.layers)) + len(level.inner)
     return level.threshold == entries and all(map(_all_needed, level.inner))
 
 
 def _prices(level: Level, inner: list[int]) -> list[int]:
-    """What each entry costs, the cheapest first."""
+    """The cost of each entry, the cheapest first."""
     return sorted([1] * sum(map(int.bit_count, level.layers)) + inner)

@@ -13,31 +13,31 @@ from .deadline import Deadline
 from .formula import Clause
 
 MODULE: Final = "ortools"
-"""What OR-tools is imported as."""
+"""The import name of OR-tools."""
 
 GAIN: Final = "finds small splitting sets when the smallest one has many nodes"
-"""What it brings."""
+"""The benefit of installing it."""
 
 _SLICE_FIRST: Final = 1.0
-"""Deterministic time, about seconds, until the deadline is asked; every time twice as much."""
+"""Deterministic time (roughly seconds) until the first check of the deadline; it then doubles."""
 
 
 @dataclass(frozen=True, slots=True)
 class Optimum:
-    """What is known of a model in which the fewest of some variables are true."""
+    """The state of a search for a model with the fewest true variables."""
 
     model: frozenset[int] | None
     """The true variables of the best model that was found."""
     lower: int
-    """No model has fewer."""
+    """A lower bound on the number of true variables."""
     closed: bool
-    """Whether nothing is left to find: the model is a best one, or there is none."""
+    """Whether the search is finished: the model is optimal, or there is none."""
 
 
 def fewest(clauses: Sequence[Clause], counted: Sequence[int], deadline: Deadline) -> Optimum:
     """A model of a formula in which as few of the counted variables as possible are true.
 
-    The deadline is asked between slices of time; where it says stop, the best is what was found.
+    The deadline is checked between time slices; on expiry the best model so far is returned.
     """
     from ortools.sat.python import cp_model  # loaded only where it is needed
 

@@ -13,22 +13,22 @@ Deadline = Callable[[], bool]
 
 
 def never() -> bool:
-    """Search to the end."""
+    """A deadline that never expires."""
     return False
 
 
 def check(deadline: Deadline) -> None:
-    """Go on, or end the search.
+    """End the search if the deadline has expired.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     if deadline():
         raise UndecidedError("the analysis reached its time limit")
 
 
 def after(steps: int) -> Deadline:
-    """A deadline that comes after so many questions: for a try that may be given up."""
+    """A deadline that expires after a number of checks, for attempts that may be abandoned."""
     asked = 0
 
     def passed() -> bool:

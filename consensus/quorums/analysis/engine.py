@@ -18,7 +18,7 @@ _PATIENCE = 400
 
 
 class Engine(StrEnum):
-    """How a question is answered; the answers are the same."""
+    """The method that answers a question; all give the same answers."""
 
     AUTO = "auto"
     """In Python, and by a solver if that takes long and one is installed."""
@@ -32,12 +32,11 @@ def solver_wanted(engine: Engine, module: str, gain: str) -> bool:
     """Whether a solver may be used.
 
     Args:
-        engine: What the caller asked for.
         module: The solver's import name.
-        gain: What installing it brings, as the end of a sentence.
+        gain: The benefit of installing it, as the end of a sentence.
 
     Raises:
-        SolverMissingError: When it was asked for and is not installed.
+        SolverMissingError: It was requested and is not installed.
     """
     if engine is Engine.PYTHON:
         return False
@@ -49,17 +48,17 @@ def solver_wanted(engine: Engine, module: str, gain: str) -> bool:
 
 
 def installed(module: str) -> bool:
-    """Whether a solver is here; it is not loaded for that."""
+    """Whether a solver is installed, without loading it."""
     return find_spec(module) is not None
 
 
 def advice(gain: str) -> str:
-    """How to get a solver, and what it brings."""
+    """The command that installs a solver, and its benefit."""
     return f"{pip_install('ortools', 'python-sat')} {gain}"
 
 
 def missing_solvers() -> tuple[str, ...]:
-    """For each solver that is not installed, how to get it and what it brings."""
+    """The installation advice for each missing solver."""
     known = ((sat.MODULE, sat.GAIN), (cp.MODULE, cp.GAIN))
     return tuple(f"{module}: {advice(gain)}" for module, gain in known if not installed(module))
 
@@ -71,14 +70,11 @@ def by_engine(
     deadline: Deadline,
     patience: int = _PATIENCE,
 ) -> _T:
-    """Ask the search in Python, and a solver, if there is one, when that takes long.
+    """Search in Python, and switch to a solver, if there is one, when that takes long.
 
     Args:
-        engine: What the caller asked for.
-        by_python: The search in Python.
-        by_solver: The other way; None where no solver may be used.
-        deadline: When to stop.
-        patience: Steps of the search in Python before a solver is asked.
+        by_solver: None if no solver may be used.
+        patience: Steps of the search in Python before a solver is used.
     """
     if by_solver is None:
         return by_python(deadline)

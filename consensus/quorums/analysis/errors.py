@@ -4,8 +4,8 @@ from ...errors import ConsensusError
 
 
 class UndecidedError(ConsensusError):
-    """The deadline came before a question was answered, and there is no partial answer to give."""
+    """The deadline expired before a question was answered, and it has no partial answer."""
 
 
 class SolverMissingError(ConsensusError):
-    """A solver was asked for by name and is not installed."""
+    """A solver was requested by name and is not installed."""

@@ -1,8 +1,8 @@
-"""Two quorums and the liars between them as a formula in conjunctive normal form.
+"""Encodes two quorums and the Byzantine nodes that they share in conjunctive normal form.
 
-Nodes are counted by class: for each class the unary numbers p and s say how many nodes convince the
-first and the second quorum, d how many of them lie and convince both. Liars need no slice of their
-own. A class of n nodes has room for both if p + s - d is at most n.
+Nodes are counted by class. For each class, the unary numbers p and s count the nodes that support
+the first and the second quorum, and d counts the Byzantine ones that support both. Byzantine nodes
+need no slice of their own. A class of n nodes has room for both quorums if p + s - d is at most n.
 """
 
 from dataclasses import dataclass
@@ -15,7 +15,7 @@ Clause = list[int]
 """Literals of which one must hold: a variable, or its negation as a negative number."""
 
 Unary = tuple[int, ...]
-"""Variables of a number: variable k (from 1) says that it is at least k."""
+"""A unary number: variable k (from 1) is true if the number is at least k."""
 
 
 def value(number: Unary, model: frozenset[int]) -> int:
@@ -24,7 +24,7 @@ def value(number: Unary, model: frozenset[int]) -> int:
 
 
 class Clauses:
-    """A formula that grows."""
+    """A formula under construction."""
 
     def __init__(self) -> None:
         self.found: list[Clause] = []
@@ -42,11 +42,11 @@ class Clauses:
         return number
 
     def add(self, *clauses: Clause) -> None:
-        """Demand these, too."""
+        """Add clauses."""
         self.found.extend(clauses)
 
     def at_least(self, threshold: int, literals: list[int]) -> int:
-        """A variable that is true only if so many of the literals are (sequential counter)."""
+        """A variable that is true only if enough of the literals are (sequential counter)."""
         if threshold == 1 and len(literals) == 1:
             return literals[0]
         wanted = self.variable()
@@ -102,15 +102,15 @@ class Split:
     clauses: Clauses
     """The formula."""
     parts: tuple[int, ...]
-    """The classes; of one that nobody names, two nodes are enough."""
+    """The classes; for a class that no quorum set names, two nodes suffice."""
     sides: tuple[tuple[Unary, ...], tuple[Unary, ...]]
-    """For each quorum and class, how many nodes convince it."""
+    """For each quorum and class, the number of nodes that support it."""
     liars: tuple[Unary, ...]
-    """For each class, how many nodes lie; of a class that nobody names, none."""
+    """For each class, the number of Byzantine nodes; none for a class that no quorum set names."""
 
 
 def split_formula(trust: TrustStructure, *, lies: bool) -> Split:
-    """Two disjoint quorums among the members, none of whom lies unless ``lies``."""
+    """Two disjoint quorums among the members; Byzantine nodes are allowed only with ``lies``."""
     everybody = 0
     for level, _ in trust.demands:
         everybody |= named(level)
@@ -148,7 +148,7 @@ def _first_is_greater(
 ) -> None:
     """The first quorum is the one with more of the first class in which they differ.
 
-    Which is called the first makes no difference; to choose halves the search, often more.
+    The order of the two quorums is arbitrary; fixing it halves the search, often more.
     """
     equal: list[int] = []  # the negated variable of "equal so far"; none of them at the start
     for one, other in zip(first, second, strict=True):
@@ -168,7 +168,7 @@ def _quorum(
     side: tuple[Unary, ...],
     liars: tuple[Unary, ...],
 ) -> None:
-    """Somebody is in the quorum, and whoever is in it has a slice there."""
+    """The quorum is not empty, and contains a slice of each of its members."""
     known: dict[Level, list[int]] = {}
     somebody: Clause = []
     for part, convinced, lying in zip(parts, side, liars, strict=True):
@@ -199,7 +199,7 @@ def _level(
     side: tuple[Unary, ...],
     known: dict[Level, list[int]],
 ) -> list[int]:
-    """What must hold if a level is satisfied; nothing for one that always is."""
+    """The conditions of a satisfied level; none if it is always satisfied."""
     if level not in known:
         entries = [
             variable

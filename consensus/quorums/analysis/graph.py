@@ -1,8 +1,8 @@
-"""The parts of a network that can agree: satisfiable nodes, and components that hold a quorum.
+"""The parts of a network that can agree: satisfiable nodes, and components with a quorum.
 
-Every minimal quorum lies in one strongly connected component of the graph of who names whom, among
-the nodes that some quorum contains (Lachowski 2019). Two components with a quorum each are two
-disjoint quorums; so almost every analysis is about one component, the *core*.
+Every minimal quorum lies in one strongly connected component of the trust graph, among the nodes
+that some quorum contains (Lachowski 2019). Two components with a quorum each are two disjoint
+quorums; so almost every analysis is about one component, the *core*.
 """
 
 from collections.abc import Mapping
@@ -16,7 +16,7 @@ def satisfiable(fbas: Fbas) -> Fbas:
 
 
 def core(fbas: Fbas) -> Fbas:
-    """The network of the components that hold a quorum (empty where there is no quorum)."""
+    """The network of the components that contain a quorum; empty if there is none."""
     mask = 0
     for component in quorum_components(fbas.trust):
         mask |= component
@@ -24,7 +24,7 @@ def core(fbas: Fbas) -> Fbas:
 
 
 def quorum_components(trust: TrustStructure) -> tuple[int, ...]:
-    """The strongly connected components that hold a quorum, by their lowest node."""
+    """The strongly connected components that contain a quorum, by their lowest node."""
     able = closure(trust, trust.members)
     components = (closure(trust, each) for each in _components(restrict(trust, able)))
     return tuple(sorted((each for each in components if each), key=lambda each: each & -each))

@@ -1,9 +1,9 @@
 """The same analyses for groups that fail together, such as organisations or countries.
 
 A set of groups blocks when its nodes do, and splits when some of its nodes do; a set of groups can
-agree alone when its nodes hold a quorum. All three only grow with the set, so that one search finds
-the minimal sets: class after class of interchangeable groups, so many of each, until the property
-holds or cannot hold any more.
+agree alone when its nodes contain a quorum. All three properties are monotone, so one search finds
+the minimal sets. It chooses a count for one class of interchangeable groups after another, until
+the property holds or cannot hold any more.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -24,20 +24,19 @@ class Merged:
     """The minimal sets of groups."""
 
     quorums: Family
-    """Groups that can agree without anybody else."""
+    """Groups that can agree without other nodes."""
     blocking: Family
-    """Groups that stop everybody when they fail together."""
+    """Groups that halt the rest by crashing together."""
     splitting: Family
-    """Groups that make the rest disagree when they lie together."""
+    """Groups that can split the rest if they are Byzantine."""
 
 
 def merged(fbas: Fbas, groups: Mapping[NodeId, str], deadline: Deadline = never) -> Merged:
     """The minimal sets of groups in the core of a network.
 
     Args:
-        fbas: The network.
         groups: The group of each node.
-        deadline: When to stop; the families then are not complete.
+        deadline: On expiry, the families are incomplete.
     """
     kept = core(fbas)
     trust = kept.trust
@@ -56,7 +55,7 @@ def merged(fbas: Fbas, groups: Mapping[NodeId, str], deadline: Deadline = never)
 
 
 class _Search:
-    """Finds minimal sets of groups for a property that only grows with the set."""
+    """Finds minimal sets of groups for a monotone property."""
 
     def __init__(self, trust: TrustStructure, masks: Mapping[str, int], deadline: Deadline) -> None:
         self._masks = masks
@@ -89,7 +88,7 @@ class _Search:
                 stack.extend((*counts, count) for count in range(len(rest[0]) + 1))
 
     def _union(self, counts: tuple[int, ...]) -> int:
-        """The nodes of the first so many groups of each class."""
+        """The nodes of the first groups of each class, by the given counts."""
         mask = 0
         for count, names in zip(counts, self._classes, strict=False):
             for name in names[:count]:
@@ -117,7 +116,9 @@ def _classes(
     classes: list[list[str]] = []
     late = False
     for name in sorted(masks, key=lambda name: (-masks[name].bit_count(), name)):
-        late = late or deadline()  # then each stands alone, and a search has no time left anyway
+        late = (
+            late or deadline()
+        )  # each group is then its own class; the search has no time left anyway
         for names in () if late else classes:
             if _interchangeable(trust, masks[names[0]], masks[name]):
                 names.append(name)
@@ -128,7 +129,7 @@ def _classes(
 
 
 def _interchangeable(trust: TrustStructure, one: int, other: int) -> bool:
-    """Whether the network is the same after two groups have changed places, node by node."""
+    """Whether swapping two groups, node by node, leaves the network unchanged."""
     if one.bit_count() != other.bit_count():
         return False
     pairs = tuple(zip(bits(one), bits(other), strict=True))

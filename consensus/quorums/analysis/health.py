@@ -2,7 +2,7 @@
 
 After Mazières, The Stellar Consensus Protocol (2015), sections 4 and 5. A set is *dispensable* (a
 DSet) when the network enjoys quorum intersection despite it and has a quorum without it. A node is
-*intact* when some dispensable set holds every faulty node and not this one, else *befouled*.
+*intact* when some dispensable set contains every faulty node but not this one, else *befouled*.
 """
 
 from collections.abc import Iterable, Iterator
@@ -16,11 +16,11 @@ from .trust import Fbas, TrustStructure, closure, delete, named, satisfied
 
 
 def intact(fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never) -> frozenset[NodeId]:
-    """The nodes that agree and go on, whatever the faulty nodes do.
+    """The nodes that stay safe and live, whatever the faulty nodes do.
 
     Raises:
-        QuorumSetError: When a faulty node is not in the network.
-        UndecidedError: When the time is up.
+        QuorumSetError: A faulty node is not in the network.
+        UndecidedError: The deadline expired.
     """
     well = 0
     for each in _sound(fbas.trust, fbas.mask(faulty), deadline):
@@ -29,11 +29,11 @@ def intact(fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never) -> 
 
 
 def befouled(fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never) -> frozenset[NodeId]:
-    """The nodes that are not intact: the faulty ones, and those they drag along.
+    """The nodes that are not intact: the faulty ones, and those that depend on them.
 
     Raises:
-        QuorumSetError: When a faulty node is not in the network.
-        UndecidedError: When the time is up.
+        QuorumSetError: A faulty node is not in the network.
+        UndecidedError: The deadline expired.
     """
     return fbas.members - intact(fbas, faulty, deadline)
 
@@ -42,8 +42,8 @@ def is_dispensable(fbas: Fbas, nodes: Iterable[NodeId], deadline: Deadline = nev
     """Whether a set is a DSet: quorum intersection and quorum availability despite it.
 
     Raises:
-        QuorumSetError: When one of them is not in the network.
-        UndecidedError: When the time is up.
+        QuorumSetError: One of them is not in the network.
+        UndecidedError: The deadline expired.
     """
     trust = fbas.trust
     gone = fbas.mask(nodes)
@@ -54,10 +54,10 @@ def is_dispensable(fbas: Fbas, nodes: Iterable[NodeId], deadline: Deadline = nev
 
 
 def dispensable_sets(fbas: Fbas, deadline: Deadline = never) -> Iterator[frozenset[NodeId]]:
-    """Every DSet: each leaves out a quorum; the set of everybody is one, too.
+    """Every DSet: the complements of some quorums, and the set of all nodes.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     yield fbas.members
     quorums = all_quorums(fbas, deadline)
@@ -81,8 +81,8 @@ def intertwined(
     Two nodes that are not intertwined can be made to disagree by the faulty ones.
 
     Raises:
-        QuorumSetError: When one of the nodes is not in the network.
-        UndecidedError: When the time is up.
+        QuorumSetError: One of the nodes is not in the network.
+        UndecidedError: The deadline expired.
     """
     liars = fbas.mask(faulty)
     mine, other = fbas.mask([first]), fbas.mask([second])
@@ -93,10 +93,10 @@ def intertwined(
 
 
 def _sound(trust: TrustStructure, faulty: int, deadline: Deadline) -> Iterator[int]:
-    """The greatest quorums of well-behaved nodes that cannot be split, whoever else lies.
+    """The greatest quorums of well-behaved nodes that stay safe if all others are Byzantine.
 
-    If two disjoint quorums exist inside such a pool, with everybody else lying, no sound quorum
-    that meets both is there: what it shares with each of them would be two disjoint quorums, too.
+    If such a pool has two disjoint quorums when all other nodes are Byzantine, no sound quorum
+    meets both: its intersections with them would also be two disjoint quorums.
     """
     pools = [closure(trust, trust.members & ~faulty)]
     seen: set[int] = set()
@@ -139,7 +139,7 @@ def _apart(
 
 
 def _wanted_bit(trust: TrustStructure, chosen: int, undecided: int) -> int:
-    """Somebody undecided whom somebody unsatisfied names."""
+    """An undecided node that an unsatisfied node names."""
     for level, owners in trust.demands:
         if owners & chosen and not satisfied(level, chosen):
             wanted = named(level) & undecided

@@ -1,8 +1,8 @@
-"""The smallest blocking set by implicit hitting sets, asked of a SAT solver.
+"""Finds a smallest blocking set by implicit hitting sets, with a SAT solver.
 
-A blocking set hits every quorum. The solver finds a smallest set that hits those quorums that are
-known; if a quorum is left without it, that quorum becomes known, too; else it is a smallest
-blocking set. Each round proves a bound from below.
+A blocking set hits every quorum. The solver finds a smallest set that hits the known quorums. If a
+quorum remains without that set, it is added to the known ones; otherwise the set is a smallest
+blocking set. Each iteration proves a lower bound.
 """
 
 from .deadline import Deadline
@@ -19,9 +19,8 @@ def minimum_blocking_by_sat(fbas: Fbas, some: int, deadline: Deadline) -> Minimu
     """A blocking set with the fewest nodes, or bounds on how many it needs.
 
     Args:
-        fbas: The network of the components that hold a quorum.
-        some: A blocking set, for the bound from above.
-        deadline: When to stop.
+        fbas: The core of the network.
+        some: Any blocking set, as an upper bound.
     """
     trust = fbas.trust
     classes = Classes.of(trust)
@@ -40,7 +39,8 @@ def minimum_blocking_by_sat(fbas: Fbas, some: int, deadline: Deadline) -> Minimu
                 hit = 0
                 for part, number in zip(classes.parts, taken, strict=True):
                     hit |= prefix(part, sum(each in model for each in number))
-                # Many quorums for one question: each is hit where the fewest were hit before.
+                # Add many quorums per solver call: each is hit in the class that was hit least so
+                # far.
                 while left := closure(trust, trust.members & ~hit):
                     demand = _demand(classes, shrunk(trust, classes, left))
                     solver.add(
@@ -58,7 +58,7 @@ def minimum_blocking_by_sat(fbas: Fbas, some: int, deadline: Deadline) -> Minimu
 
 
 def _demand(classes: Classes, quorum: int) -> list[int]:
-    """How many of each class hit a quorum, whichever of the class it has."""
+    """The count of each class that hits a quorum, whichever nodes of the class it has."""
     return [
         part.bit_count() - (part & quorum).bit_count() + 1 if part & quorum else 0
         for part in classes.parts

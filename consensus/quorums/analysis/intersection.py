@@ -1,8 +1,8 @@
 """Quorum intersection: whether two quorums can agree without one node in common.
 
-Two components that hold a quorum each are a witness at once. Inside one component a quorum is
-searched whose complement holds a quorum, too; the smaller of the two is looked for, and the
-cheapest slice of its members bounds its size from below.
+Two components that each contain a quorum are an immediate witness. Within one component, the search
+looks for a quorum whose complement also contains a quorum. It looks for the smaller of the two,
+whose size is bounded from below by the cheapest slice of its members.
 """
 
 from tclearn.crypto.keys.identity import NodeId
@@ -27,17 +27,12 @@ def disjoint_quorums(
 ) -> tuple[frozenset[NodeId], frozenset[NodeId]] | None:
     """Two quorums without a common node, or None if every two quorums share one.
 
-    A network without a quorum has none that are disjoint either; ask for ``minimal_quorums`` or the
-    top tier to tell it from one whose quorums intersect.
-
-    Args:
-        fbas: The network.
-        deadline: When to stop.
-        engine: How to search.
+    A network without a quorum also has no disjoint ones; ``minimal_quorums`` or the top tier
+    distinguishes it from a network whose quorums intersect.
 
     Raises:
-        SolverMissingError: When a solver was asked for and is not installed.
-        UndecidedError: When the time is up.
+        SolverMissingError: A solver was requested and is not installed.
+        UndecidedError: The deadline expired.
     """
     solver = solver_wanted(engine, sat.MODULE, sat.GAIN)
     pair = by_engine(
@@ -53,7 +48,7 @@ def disjoint_masks(trust: TrustStructure, deadline: Deadline = never) -> Pair | 
     """Two disjoint minimal quorums, or None.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     components = quorum_components(trust)
     if len(components) > 1:
@@ -71,7 +66,7 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
     """Two disjoint minimal quorums of one component, or None; by search.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     classes = Classes.of(trust)
     plain = plain_demands(trust)
@@ -98,7 +93,7 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
 
 
 def _both(part: int, takes: tuple[int, ...]) -> int:
-    """How many nodes of a class two disjoint minimal quorums can have together, at most."""
+    """The most nodes of a class that two disjoint minimal quorums can have together."""
     counts = [take.bit_count() for take in takes]
     return max(a + b for a in counts for b in counts if a + b <= part.bit_count())
 
@@ -107,7 +102,7 @@ def disjoint_by_sat(trust: TrustStructure, deadline: Deadline) -> Pair | None:
     """Two disjoint minimal quorums of a network, or None.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     split = split_formula(trust, lies=False)
     with Sat(split.clauses.found) as solver:

@@ -1,4 +1,4 @@
-"""The smallest set of a kind, or bounds on its size that are proved."""
+"""The smallest set of a kind, or proven bounds on its size."""
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
@@ -11,16 +11,16 @@ from .trust import Fbas, bits
 
 @dataclass(frozen=True, slots=True)
 class Minimum:
-    """What is known of the smallest set of a kind."""
+    """The best known set of a kind, and a lower bound on the size."""
 
     members: frozenset[NodeId] | None
-    """The smallest set that was found; None where none was."""
+    """The smallest set that was found; None if none was."""
     lower: int | None
-    """No set has fewer nodes; None where it is proved that there is no set at all."""
+    """A lower bound on the size; None if it is proved that there is no such set."""
 
     @property
     def upper(self) -> int | None:
-        """Some set has no more nodes than this; None where none was found."""
+        """An upper bound on the size; None if no set was found."""
         return None if self.members is None else len(self.members)
 
     @property
@@ -43,9 +43,9 @@ def least(
 
     Args:
         fbas: The network, for the names.
-        takes: What a set can have of each class; sizes that no sum of them has are passed over.
-        sets_up_to: The sets with at most so many nodes, as masks; raises when the time is up.
-        any_set: Some set, quickly found, for the bound from above; None where none is known.
+        takes: The useful counts of each class; sizes that are no sum of them are skipped.
+        sets_up_to: Yields the sets up to a size, as masks; raises when the deadline expires.
+        any_set: A quickly found set, as an upper bound; None if none is known.
     """
     size = 0
     try:

@@ -1,4 +1,4 @@
-"""Minimal quorums: the smallest groups that can agree without anybody else.
+"""Minimal quorums: the smallest groups that can agree without other nodes.
 
 Classes of interchangeable nodes are decided one after another: how many nodes of each are in the
 quorum. The chosen nodes must stay inside the greatest quorum of those still available; the next
@@ -26,11 +26,11 @@ class Classes:
     parts: tuple[int, ...]
     """A mask for each class."""
     takes: tuple[tuple[int, ...], ...]
-    """For each class, what can be taken of it: its first k nodes, for each useful k, ascending."""
+    """For each class, its useful subsets: its first k nodes, for each useful k, ascending."""
 
     @classmethod
     def of(cls, trust: TrustStructure) -> "Classes":
-        """Of these members."""
+        """The classes of these members."""
         parts = classes_of(trust)
         takes = (
             tuple(prefix(part, count) for count in counts)
@@ -43,8 +43,7 @@ def minimal_quorums(fbas: Fbas, deadline: Deadline = never) -> Family:
     """All minimal quorums: quorums that contain no smaller one.
 
     Args:
-        fbas: The network.
-        deadline: When to stop; the family then is not complete.
+        deadline: On expiry, the family is incomplete.
     """
     orbits: list[Orbit] = []
     complete = True
@@ -76,10 +75,10 @@ def minimum_quorum(fbas: Fbas, deadline: Deadline = never) -> Minimum:
 
 
 def top_tier(fbas: Fbas, deadline: Deadline = never) -> frozenset[NodeId]:
-    """Everybody who is in a minimal quorum, which is everybody who is in a minimal blocking set.
+    """The union of the minimal quorums, which equals that of the minimal blocking sets.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     family = minimal_quorums(fbas, deadline)
     if not family.complete:
@@ -91,8 +90,7 @@ def all_quorums(fbas: Fbas, deadline: Deadline = never) -> Family:
     """All quorums, minimal or not; there may be very many orbits of them.
 
     Args:
-        fbas: The network.
-        deadline: When to stop; the family then is not complete.
+        deadline: On expiry, the family is incomplete.
     """
     trust = restrict(fbas.trust, closure(fbas.trust, fbas.trust.members))
     parts = classes_of(trust)
@@ -120,7 +118,7 @@ def minimal_quorum_masks(
     """One minimal quorum of each orbit, up to a size.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     plain = () if size_max is None else plain_demands(trust)
     stack = [(0, trust.members, 0)]
@@ -145,7 +143,7 @@ def minimal_quorum_masks(
 def decisions(
     classes: Classes, place: int, chosen: int, open_: int, decided: int
 ) -> Iterator[tuple[int, int, int]]:
-    """Every way to decide one class: more is chosen, less is open."""
+    """Every way to decide one class, as the new chosen and available nodes."""
     part = classes.parts[place]
     for take in classes.takes[place]:
         if not take & ~open_:
@@ -153,7 +151,7 @@ def decisions(
 
 
 def is_minimal(trust: TrustStructure, classes: Classes, quorum: int) -> bool:
-    """Whether a quorum contains no smaller one: without one of any class, no quorum is left."""
+    """Whether a quorum is minimal: removing one node of any class leaves no quorum."""
     return not any(
         closure(trust, quorum & ~(1 << ((quorum & part).bit_length() - 1)))
         for part in classes.parts
@@ -162,7 +160,7 @@ def is_minimal(trust: TrustStructure, classes: Classes, quorum: int) -> bool:
 
 
 def shrunk(trust: TrustStructure, classes: Classes, pool: int) -> int:
-    """A minimal quorum inside a pool that holds one."""
+    """A minimal quorum inside a pool that contains one."""
     quorum = closure(trust, pool)
     for part in classes.parts:
         while quorum & part:
@@ -176,7 +174,7 @@ def shrunk(trust: TrustStructure, classes: Classes, pool: int) -> int:
 def next_class(
     trust: TrustStructure, classes: Classes, chosen: int, open_: int, decided: int
 ) -> int | None:
-    """A class that somebody chosen needs, or at the start the one that most nodes name."""
+    """A class that a chosen node needs, or at the start the one that most nodes name."""
     undecided = open_ & ~decided
     if not undecided:
         return None

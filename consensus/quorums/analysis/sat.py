@@ -1,7 +1,7 @@
 """The SAT solver CaDiCaL, by python-sat: the only module that imports it.
 
-It proves in moments that two quorums always meet where the search in Python takes minutes: in large
-networks without symmetry.
+It proves quorum intersection almost at once in large networks without symmetry, where the search in
+Python takes minutes.
 """
 
 from collections.abc import Sequence
@@ -12,13 +12,13 @@ from .deadline import Deadline, check
 from .formula import Clause
 
 MODULE: Final = "pysat"
-"""What python-sat is imported as."""
+"""The import name of python-sat."""
 
 GAIN: Final = "analyses large networks without symmetry in seconds"
-"""What it brings."""
+"""The benefit of installing it."""
 
 _SLICE: Final = 2000
-"""Conflicts between two questions to the deadline, about 20 ms."""
+"""Conflicts between two checks of the deadline, about 20 ms."""
 
 
 class _Cadical(Protocol):
@@ -39,14 +39,14 @@ class Sat:
         self._solver.append_formula(clauses)
 
     def add(self, clauses: Sequence[Clause]) -> None:
-        """Demand these, too."""
+        """Add clauses."""
         self._solver.append_formula(clauses)
 
     def model(self, assumptions: Sequence[int], deadline: Deadline) -> frozenset[int] | None:
         """The variables that are true in some model, or None if there is no model.
 
         Raises:
-            UndecidedError: When the time is up.
+            UndecidedError: The deadline expired.
         """
         while True:
             check(deadline)

@@ -1,10 +1,10 @@
 """Splitting sets: Byzantine nodes that together can fork the network (loss of safety).
 
-A set splits when, deleted in the sense of Mazières (it satisfies everybody who asks it), it leaves
-two disjoint quorums. More liars do not always split: the larger set may have swallowed one of the
-quorums. But a set *contains* a splitting set whenever a subset of it does, and this can be decided
-by leaving out at most two nodes: a subset D splits into the quorums A and B; everybody else in the
-set only helps, except that one node of A and one of B must be left.
+A set splits if deleting it in the sense of Mazières (it then satisfies every node that names it)
+leaves two disjoint quorums. Splitting is not monotone: a larger set may absorb one of the quorums.
+*Containing* a splitting set is monotone, and can be decided by leaving out at most two nodes. If a
+subset D splits the network into the quorums A and B, the other nodes of the set only help, provided
+that one node of A and one of B remain.
 
 The minimal splitting sets are the minimal sets that contain a splitting set. They are searched
 class by class, as the quorums are.
@@ -26,31 +26,30 @@ from .symmetry import Family, classes_of, collected, prefix, thresholds_of
 from .trust import Fbas, TrustStructure, bits, delete, named, weight
 
 _PATIENCE = 40
-"""Steps before a solver is asked; each looks for disjoint quorums once more."""
+"""Steps before a solver is used; each step is one search for disjoint quorums."""
 
 _STEPS_MAX = 300
-"""Steps that a splitting set is looked for when the time is up, to have some bound."""
+"""Steps spent on finding any splitting set after the deadline, to obtain a bound."""
 
 _WORK_MAX = 5_000_000
-"""Levels times nodes that these steps may look at, about half a second: fewer steps in large
-networks."""
+"""The limit on levels times nodes for these steps, about half a second; large networks get fewer
+steps.
+"""
 
 
 def minimal_splitting_sets(
     fbas: Fbas, deadline: Deadline = never, engine: Engine = Engine.AUTO
 ) -> Family:
-    """All minimal splitting sets, out of all members of the network.
+    """All minimal splitting sets, among all members of the network.
 
-    The empty set is the only one where two quorums are disjoint as it is. Restrict the network
-    first (``core``, ``satisfiable``) where only those nodes shall count.
+    If two quorums are already disjoint, the empty set is the only one. To count only some nodes,
+    restrict the network first (``core``, ``satisfiable``).
 
     Args:
-        fbas: The network.
-        deadline: When to stop; the family then is not complete.
-        engine: How to search.
+        deadline: On expiry, the family is incomplete.
 
     Raises:
-        SolverMissingError: When a solver was asked for and is not installed.
+        SolverMissingError: A solver was requested and is not installed.
     """
     trust = fbas.trust
     classes = _candidates(trust)
@@ -71,13 +70,8 @@ def minimum_splitting_set(
 ) -> Minimum:
     """A splitting set with the fewest nodes, or bounds on how many it needs.
 
-    Args:
-        fbas: The network.
-        deadline: When to stop.
-        engine: How to search.
-
     Raises:
-        SolverMissingError: When a solver was asked for and is not installed.
+        SolverMissingError: A solver was requested and is not installed.
     """
     trust = fbas.trust
     classes = _candidates(trust)
@@ -104,16 +98,16 @@ def splits(trust: TrustStructure, liars: int, deadline: Deadline = never) -> boo
     """Whether exactly these nodes, deleted, leave two disjoint quorums.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     return disjoint_masks(delete(trust, liars, liars), deadline) is not None
 
 
 def contains_splitting(trust: TrustStructure, liars: int, deadline: Deadline = never) -> bool:
-    """Whether some of these nodes split.
+    """Whether a subset of these nodes is a splitting set.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     if splits(trust, liars, deadline):
         return True
@@ -137,7 +131,7 @@ def _representatives(trust: TrustStructure, mask: int, count: int) -> int:
 
 
 def _two(first: int, second: int, same: bool) -> int:
-    """One node of each of two classes, or two of the same; 0 where there are not so many."""
+    """One node of each of two classes, or two of the same; 0 if there are too few."""
     if same:
         return prefix(first, 2) if first.bit_count() > 1 else 0
     return first & -first | second & -second if first and second else 0
@@ -149,7 +143,7 @@ def _masks(
     """One minimal splitting set of each orbit, up to a size.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     everybody = 0
     for part in classes.parts:
@@ -177,9 +171,10 @@ def _masks(
 
 
 def any_splitting(trust: TrustStructure, classes: Classes) -> int | None:
-    """Some splitting set, or None where none was found quickly.
+    """Some splitting set, or None if none was found quickly.
 
-    Everybody but two nodes lies, those two of any two classes; then as many as can stop lying.
+    All nodes except two, of any two classes, start as Byzantine; then as many as possible are
+    removed.
     """
     work = weight(trust) * trust.members.bit_count()
     until = after(min(_STEPS_MAX, _WORK_MAX // max(1, work)))
@@ -202,7 +197,7 @@ def any_splitting(trust: TrustStructure, classes: Classes) -> int | None:
 
 
 def _is_minimal(trust: TrustStructure, classes: Classes, liars: int, deadline: Deadline) -> bool:
-    """Whether without one node of any class no splitting set is left."""
+    """Whether removing one node of any class leaves no splitting set."""
     return not any(
         contains_splitting(trust, liars & ~(part & liars & -(part & liars)), deadline)
         for part in classes.parts
@@ -211,7 +206,7 @@ def _is_minimal(trust: TrustStructure, classes: Classes, liars: int, deadline: D
 
 
 def _candidates(trust: TrustStructure) -> Classes:
-    """Who can be in a minimal splitting set: nodes that somebody names, those of many first."""
+    """The nodes that can be in a minimal splitting set: those named, the most named first."""
     weights = [(named(level), owners.bit_count()) for level, owners in trust.demands]
     parts = [
         part for part in classes_of(trust) if any(part & everybody for everybody, _ in weights)
@@ -225,11 +220,11 @@ def _candidates(trust: TrustStructure) -> Classes:
 
 
 def _takes(part: int, thresholds: frozenset[int] | None) -> tuple[int, ...]:
-    """What a minimal splitting set can take of a class.
+    """The counts of a class that a minimal splitting set can take.
 
-    Of a class that is alone wherever it is named, both quorums need some threshold. Where only one
-    of them has nodes of the class, the liars must reach the threshold of the other; where both
-    have, the two thresholds together exceed the class by the liars.
+    If a class is alone in every level that names it, both quorums need some threshold of it. If
+    only one quorum has nodes of the class, the Byzantine nodes must reach the threshold of the
+    other. If both have, the two thresholds together exceed the class by the Byzantine nodes.
     """
     size = part.bit_count()
     if thresholds is None:

@@ -1,8 +1,8 @@
-"""Splitting sets, asked of the solvers.
+"""Finds splitting sets with the solvers.
 
-The SAT solver finds the minimal ones one after another: a model, then fewer liars until none can be
-spared, then a clause that no later set may contain this one. For a smallest one it counts up from
-no liars at all; where some are not enough, CP-SAT looks for a small set, which ends the count.
+The SAT solver enumerates the minimal sets: it finds a model, removes Byzantine nodes until none can
+be spared, and adds a clause that excludes all supersets. For a smallest set it counts up from zero
+Byzantine nodes. If a few are not enough, CP-SAT looks for a small set, which bounds the count.
 """
 
 from collections.abc import Iterator
@@ -18,14 +18,14 @@ from .symmetry import prefix
 from .trust import Fbas, TrustStructure
 
 _LIARS_MANY = 4
-"""If so few liars are not enough, the count will be long, and CP-SAT looks for its end."""
+"""If this many Byzantine nodes are not enough, CP-SAT looks for an upper bound."""
 
 
 def splitting_by_sat(trust: TrustStructure, deadline: Deadline) -> Iterator[int]:
     """One minimal splitting set of each orbit.
 
     Raises:
-        UndecidedError: When the time is up.
+        UndecidedError: The deadline expired.
     """
     split = split_formula(trust, lies=True)
     with Sat(split.clauses.found) as solver:
@@ -33,7 +33,7 @@ def splitting_by_sat(trust: TrustStructure, deadline: Deadline) -> Iterator[int]
         while model is not None:
             counts = _shrink(solver, split, _counts(split, model), deadline)
             yield _taken(split, counts)
-            # No set that holds as many of each class is minimal any more.
+            # No other set with at least these counts of each class is minimal.
             solver.add(
                 [[-number[n - 1] for number, n in zip(split.liars, counts, strict=True) if n]]
             )
@@ -95,7 +95,7 @@ def _improved(split: Split, liars: list[int], some: int, deadline: Deadline) -> 
 
 
 def _shrink(solver: Sat, split: Split, counts: list[int], deadline: Deadline) -> list[int]:
-    """Fewer liars of every class, until none can be spared."""
+    """Reduce the Byzantine nodes of every class, until none can be spared."""
     for place in range(len(counts)):
         while counts[place]:
             fewer = [*counts[:place], counts[place] - 1, *counts[place + 1 :]]
@@ -107,7 +107,7 @@ def _shrink(solver: Sat, split: Split, counts: list[int], deadline: Deadline) ->
 
 
 def _at_most(split: Split, counts: list[int]) -> list[int]:
-    """Assumptions: no more liars of each class than these."""
+    """Assumptions that limit the Byzantine nodes of each class to these counts."""
     return [
         -number[count]
         for number, count in zip(split.liars, counts, strict=True)

@@ -24,9 +24,9 @@ class Choice:
     """Any ``count`` of these nodes."""
 
     count: int
-    """How many."""
+    """The number of chosen nodes."""
     nodes: tuple[NodeId, ...]
-    """Out of whom."""
+    """The nodes to choose from."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Orbit:
     """Sets that differ only by exchanging interchangeable nodes."""
 
     choices: tuple[Choice, ...]
-    """What each of the sets takes of each class."""
+    """The choice that each of the sets makes from each class."""
 
     @property
     def size(self) -> int:
@@ -43,7 +43,7 @@ class Orbit:
 
     @property
     def count(self) -> int:
-        """How many sets there are."""
+        """The number of sets."""
         return prod(comb(len(choice.nodes), choice.count) for choice in self.choices)
 
     def __iter__(self) -> Iterator[frozenset[NodeId]]:
@@ -51,7 +51,7 @@ class Orbit:
 
 
 def _chosen(choices: tuple[Choice, ...]) -> Iterator[tuple[NodeId, ...]]:
-    """Every way to choose, one after another; ``product`` would make them all first."""
+    """Yield every way to choose lazily; ``product`` would build them all first."""
     if not choices:
         yield ()
         return
@@ -67,32 +67,32 @@ class Family:
     orbits: tuple[Orbit, ...]
     """The sets; no set is in two orbits."""
     complete: bool = True
-    """False when the deadline came first: there may be more."""
+    """False if the deadline expired, so that there may be more sets."""
 
     @cached_property
     def count(self) -> int:
-        """How many sets there are."""
+        """The number of sets."""
         return sum(orbit.count for orbit in self.orbits)
 
     @property
     def size_min(self) -> int | None:
-        """Nodes in the smallest set; None where there is no set."""
+        """Nodes in the smallest set; None if there is no set."""
         return min((orbit.size for orbit in self.orbits), default=None)
 
     @property
     def size_max(self) -> int | None:
-        """Nodes in the largest set; None where there is no set."""
+        """Nodes in the largest set; None if there is no set."""
         return max((orbit.size for orbit in self.orbits), default=None)
 
     @property
     def size_mean(self) -> Fraction | None:
-        """Mean number of nodes in a set; None where there is no set."""
+        """Mean number of nodes in a set; None if there is no set."""
         total = sum(orbit.count * orbit.size for orbit in self.orbits)
         return Fraction(total, self.count) if self.orbits else None
 
     @property
     def nodes(self) -> frozenset[NodeId]:
-        """Everybody who is in one of the sets."""
+        """The union of the sets."""
         return frozenset(
             node for orbit in self.orbits for choice in orbit.choices for node in choice.nodes
         )
@@ -105,7 +105,7 @@ class Family:
 def classes_of(trust: TrustStructure) -> tuple[int, ...]:
     """The members divided into classes of interchangeable nodes.
 
-    A class is who stands in the same masks: of those who claim a quorum set, and of a level.
+    Two nodes are in one class if they are in the same masks, of claimants and of levels.
     """
     marks: dict[int, list[int]] = {place: [] for place in bits(trust.members)}
     for number, mask in enumerate(_masks(trust)):
@@ -177,13 +177,13 @@ def useful_counts(trust: TrustStructure, parts: tuple[int, ...]) -> Iterator[tup
         if thresholds is None:
             yield tuple(range(size + 1))
             continue
-        # One node that needs nobody is a quorum of its own, whoever names it.
+        # A node that needs no others is a quorum on its own, whichever nodes name it.
         alone = {1} if level_of(trust, part & -part) == ALWAYS else set()
         yield tuple(sorted({0} | alone | {t for t in thresholds if t <= size}))
 
 
 def thresholds_of(trust: TrustStructure, parts: tuple[int, ...]) -> Iterator[frozenset[int] | None]:
-    """Of each class the thresholds of the levels that name it; None where it stands with others."""
+    """For each class, the thresholds of the levels that name it; None if it shares a level."""
     alone: dict[int, set[int]] = {part: set() for part in parts}
     mixed = 0
     for level in _levels(trust):

@@ -1,15 +1,15 @@
-"""Quorum sets compiled to bit masks: whom each node trusts, as numbers.
+"""Quorum sets compiled to bit masks.
 
 A node is a bit, in the order of the caller's mapping. A level whose validators are all different is
 one mask and is satisfied by a population count; a validator that appears twice in a level counts
-twice, so that there is a mask for the second time as well. Two rules decide what odd files mean
-(they change the answers, and other programs decide otherwise):
+twice, so that there is a mask for the second time as well. Two rules define the meaning of
+irregular files (they change the answers, and other programs decide otherwise):
 
-- A node without a quorum set is satisfied by nobody, and is in no quorum.
+- A node without a quorum set is never satisfied, and is in no quorum.
 - A validator that is not among the nodes is dropped, and the threshold of its level stays.
 
-``helpers`` are deleted in the sense of Mazières (2015, section 4): they count as satisfied for
-everybody, which is the same as striking them out and lowering the thresholds.
+``helpers`` are deleted in the sense of Mazières (2015, section 4): they count as satisfied for all
+nodes, which equals removing them and lowering the thresholds.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -24,7 +24,7 @@ _DEPTH_MAX = 64
 """Levels of inner sets that can be compiled; far above what ``check_sane`` allows."""
 
 _PASSES_MAX = 100
-"""Passes over all quorum sets before only those are asked again that may have changed."""
+"""Full passes over the quorum sets before only those that may have changed are checked."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Level:
     threshold: int
     """How many entries are needed; at most 0 is always satisfied."""
     layers: tuple[int, ...]
-    """Mask number i holds the validators that stand here more than i times."""
+    """Mask i contains the validators that appear more than i times."""
     inner: tuple["Level", ...]
     """The inner levels; none of them is always or never satisfied."""
 
@@ -43,22 +43,22 @@ ALWAYS = Level(0, (), ())
 """Satisfied by the empty set."""
 
 NEVER = Level(1, (), ())
-"""Satisfied by nobody."""
+"""Satisfied by no set."""
 
 
 @dataclass(frozen=True, slots=True)
 class TrustStructure:
-    """Who is there, and whom each of them trusts."""
+    """The members of a network and their quorum sets, as masks."""
 
     members: int
-    """The nodes that are there."""
+    """The members of the network."""
     demands: tuple[tuple[Level, int], ...]
-    """Each different quorum set that somebody can satisfy, and the nodes that claim it."""
+    """Each distinct satisfiable quorum set, with the nodes that declare it."""
 
 
 @dataclass(frozen=True, slots=True, init=False)
 class Fbas:
-    """A federated Byzantine agreement system: nodes with names, and whom each trusts."""
+    """A federated Byzantine agreement system: nodes with names, and their quorum sets."""
 
     nodes: tuple[NodeId, ...]
     """The names; bit i of a mask is node number i."""
@@ -73,7 +73,7 @@ class Fbas:
         """The mask of these nodes.
 
         Raises:
-            QuorumSetError: When one of them is not a node.
+            QuorumSetError: One of them is not a node.
         """
         places = {node: 1 << place for place, node in enumerate(self.nodes)}
         mask = 0
@@ -89,7 +89,7 @@ class Fbas:
 
     @property
     def members(self) -> frozenset[NodeId]:
-        """The nodes that are there."""
+        """The members of the network."""
         return self.names(self.trust.members)
 
 
@@ -110,7 +110,7 @@ def _compile(
     nodes: tuple[NodeId, ...], quorum_sets: Mapping[NodeId, QuorumSet | None]
 ) -> TrustStructure:
     places = {node: 1 << place for place, node in enumerate(nodes)}
-    known: dict[int, Level] = {}  # by identity: to hash a large quorum set is slow
+    known: dict[int, Level] = {}  # by identity: hashing a large quorum set is slow
     same: dict[int, int] = {}
     for node, quorum_set in quorum_sets.items():
         if quorum_set is not None:
@@ -142,7 +142,7 @@ def _level(quorum_set: QuorumSet, places: Mapping[NodeId, int], depth: int) -> L
 
 
 def simple(threshold: int, layers: Iterable[int], inner: Iterable[Level]) -> Level:
-    """A level in its one form: no empty mask, no inner level that is always or never satisfied."""
+    """Normalise a level: no empty mask, no inner level that is always or never satisfied."""
     kept_layers = tuple(layer for layer in layers if layer)
     kept_inner: list[Level] = []
     for each in inner:
@@ -156,7 +156,7 @@ def simple(threshold: int, layers: Iterable[int], inner: Iterable[Level]) -> Lev
         return NEVER
     if threshold == 1 and not kept_layers and len(kept_inner) == 1:
         return kept_inner[0]
-    # Sorted, so that levels that say the same are the same.
+    # Sorted, so that equivalent levels are equal.
     return Level(threshold, kept_layers, tuple(sorted(kept_inner, key=_order)))
 
 
@@ -165,7 +165,7 @@ def _order(level: Level) -> tuple[object, ...]:
 
 
 def restrict(trust: TrustStructure, members: int) -> TrustStructure:
-    """Drop everybody else; thresholds stay."""
+    """Drop all other nodes; thresholds are unchanged."""
     claims: dict[Level, int] = {}
     for level, owners in trust.demands:
         if owners & members:
@@ -181,9 +181,9 @@ def _restrict(level: Level, members: int) -> Level:
 
 
 def delete(trust: TrustStructure, helpers: int, gone: int) -> TrustStructure:
-    """Mazières' delete: ``helpers`` count as satisfied for everybody; ``gone`` are not there.
+    """Mazières' delete: ``helpers`` count as satisfied for all; ``gone`` are removed.
 
-    Whoever is a helper and not gone may still be in a quorum, which he does not need to be.
+    A helper that is not gone may still be in a quorum, but need not be.
     """
     claims: dict[Level, int] = {}
     members = trust.members & ~gone
@@ -232,7 +232,7 @@ def closure(trust: TrustStructure, pool: int, helpers: int = 0) -> int:
 
 
 def _closure_by_dependents(trust: TrustStructure, pool: int, helpers: int) -> int:
-    """The same where nodes fall one after another: only who names a fallen node is asked again."""
+    """The same, for cascades: only nodes that name a removed node are checked again."""
     naming: dict[int, list[tuple[Level, int]]] = {}
     lost = 0
     for level, owners in trust.demands:
@@ -266,7 +266,7 @@ def named(level: Level) -> int:
 
 
 def weight(trust: TrustStructure) -> int:
-    """Levels of all quorum sets: what one look at everybody costs."""
+    """The number of levels in all quorum sets: the cost of one pass over them."""
     return sum(_levels(level) for level, _ in trust.demands)
 
 
@@ -275,7 +275,7 @@ def _levels(level: Level) -> int:
 
 
 def bits(mask: int) -> Iterator[int]:
-    """The places of the bits of a mask, from the lowest."""
+    """The positions of the set bits of a mask, from the lowest."""
     while mask:
         low = mask & -mask
         yield low.bit_length() - 1
