@@ -1,12 +1,13 @@
 """The base class of the messages between hospitals.
 
-A message describes itself to the network, the traffic meter, the cost model and the trace, so none
-of them lists the message types. It is defined here because `ledger.hiding` has messages, too.
+A message describes itself to the network, the traffic meter, the cost model, the trace and the
+observers, so none of them lists the message types. It is defined here because `ledger.hiding` has
+messages, too.
 """
 
 from collections.abc import Mapping
-from enum import StrEnum, unique
-from typing import TYPE_CHECKING, NamedTuple
+from enum import Enum, StrEnum, auto, unique
+from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from tclearn.crypto.keys.identity import NodeId
 
@@ -30,6 +31,25 @@ class Purpose(StrEnum):
     REVIEW = "review"
 
 
+@unique
+class Disclosure(Enum):
+    """The material for recovering updates and models that a readable message gives an observer."""
+
+    NOTHING = auto()
+    UPDATE = auto()
+    """One update: in plaintext, masked or encrypted."""
+    CIPHERTEXTS = auto()
+    """The encrypted terms of a sum."""
+    SEEDS = auto()
+    """Seeds of masks, or shares of them."""
+    KEY_CARD = auto()
+    """A step of the key exchange from which seeds derive."""
+    DRAFT = auto()
+    """A candidate with its files, if the statement is a proposal."""
+    BLOCKS = auto()
+    """Decided blocks with their files."""
+
+
 class Checks(NamedTuple):
     """How much the receiver of a message has to verify."""
 
@@ -38,9 +58,12 @@ class Checks(NamedTuple):
 
 
 class WireMessage:
-    """A message. A subclass is a frozen dataclass with `slot`, `size_bytes` and `purpose`."""
+    """A message: a frozen dataclass with `slot`, `size_bytes`, `purpose` and `discloses`."""
 
     __slots__ = ()
+
+    discloses: ClassVar[Disclosure]
+    """Without a default, so that `tclearn sees` cannot overlook a new message."""
 
     if TYPE_CHECKING:  # at run time a dataclass would take these for the defaults of its fields
 

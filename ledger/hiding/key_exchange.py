@@ -26,7 +26,7 @@ from tclearn.crypto.masking import derived, seed_commitment
 
 from ..errors import Violation
 from ..format.epoch import EpochCandidate
-from ..wire import Purpose, WireMessage
+from ..wire import Disclosure, Purpose, WireMessage
 from .keys import EpochKeys
 
 CARD_LABEL: Final = "tclearn/key-card/v1"
@@ -66,6 +66,7 @@ class KeyMessage(WireMessage):
     """Its owner's."""
 
     purpose = Purpose.KEYS
+    discloses = Disclosure.KEY_CARD
 
     @property
     def slot(self) -> int:

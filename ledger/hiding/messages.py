@@ -8,7 +8,7 @@ from tclearn.crypto.masking import SeedOpening
 
 from ..format.collection import Answer
 from ..format.norm import decode_proof_file
-from ..wire import Checks, Purpose, WireMessage
+from ..wire import Checks, Disclosure, Purpose, WireMessage
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +59,7 @@ class SeedMessage(WireMessage):
     """Its own hidden update, once all authors have said what they know of their masks."""
 
     purpose = Purpose.OPENING
+    discloses = Disclosure.SEEDS
 
     @property
     def size_bytes(self) -> int:
@@ -85,6 +86,7 @@ class AnswerMessage(WireMessage):
     """Its own, over the answer."""
 
     purpose = Purpose.OPENING
+    discloses = Disclosure.NOTHING
 
     @property
     def author(self) -> NodeId:

@@ -146,7 +146,9 @@ def matrix_of(
         )
     ]
     auditor = Knowledge(coalition, _NOBODY, epochs)
-    auditor.read(recorded(directory, nodes[0]))
+    for draft in recorded(directory, nodes[0]):
+        auditor.take_draft(draft)
+    auditor.read(())
     rows.append(row("an auditor (ledger and files)", auditor))
     return Matrix(tuple(rows), len(all_of_them.sums), len(all_of_them.models))
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import cache
 from typing import TypeAlias, cast
 
 import numpy as np
@@ -21,6 +22,7 @@ from tclearn.ledger.format.collection import decode_pledge
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.norm import NormRule, params_of
 from tclearn.ledger.hiding.key_exchange import KeyCard
+from tclearn.ledger.wire import Disclosure, WireMessage
 
 from ..coalition.founding import Coalition
 from ..coalition.wire.joint_key import packing_of
@@ -86,27 +88,30 @@ class Overheard:
         self._remainders: dict[frozenset[Name], Payload] = {}
         self._steps: dict[tuple[Digest, Digest], frozenset[NodeId]] = {}
 
-    def take(self, part: Content) -> None:
-        """Sort a part of a message."""
-        match part[KIND]:
-            case "UpdateMessage":
-                self._take_update(part)
-            case "MissedAnswer":
-                self._take_missed(part)
-            case "KeyCard":
-                self._cards.append(read_card(part))
-            case "SeedMessage":
-                self._take_seeds(part)
-            case "SumRequest":
-                slot = cast(int, part["slot"])
-                for term in cast("list[Content]", part["terms"]):
-                    name = (slot, cast(NodeId, term["author"]), cast(Digest, term["update"]))
-                    self.handed_in.add(name)
-                    self._encrypted[name] = self._ciphertexts(term["payload"])
-            case "Draft":
-                self._take_draft(part)
-            case _:
-                pass  # votes and questions say nothing of updates
+    def take(self, message: Content) -> None:
+        """Sort a message by the disclosure that its class declares."""
+        match _disclosure_of(cast(str, message[KIND])):
+            case Disclosure.UPDATE:
+                self._take_update(message)
+            case Disclosure.CIPHERTEXTS:
+                self._take_terms(message)
+            case Disclosure.SEEDS:
+                self._take_seeds(message)
+            case Disclosure.KEY_CARD:
+                self._cards.append(read_card(cast(Content, message["card"])))
+            case Disclosure.DRAFT if message["draft"] is not None:
+                self.take_draft(cast(Content, message["draft"]))
+            case Disclosure.BLOCKS:
+                self._take_missed(message)
+            case Disclosure.DRAFT | Disclosure.NOTHING:
+                pass
+
+    def _take_terms(self, request: Content) -> None:
+        slot = cast(int, request["slot"])
+        for term in cast("list[Content]", request["terms"]):
+            name = (slot, cast(NodeId, term["author"]), cast(Digest, term["update"]))
+            self.handed_in.add(name)
+            self._encrypted[name] = self._ciphertexts(term["payload"])
 
     def _take_update(self, update: Content) -> None:
         name = self._enter(cast(int, update["slot"]), update["entry"])
@@ -157,12 +162,13 @@ class Overheard:
             block, known = decode_block(payload)[0], {sha256(each): each for each in files}
             draft = draft_of(known.__getitem__, block) if files else None
             if draft is not None:
-                self._take_draft(cast(Content, on_the_wire(draft)))
+                self.take_draft(cast(Content, on_the_wire(draft)))
         if answer["model"]:
             model = cast(bytes, answer["model"])
             self.models.add(tensor_digest(model))
 
-    def _take_draft(self, draft: Content) -> None:
+    def take_draft(self, draft: Content) -> None:
+        """Note the updates, the sum and the model of a proposal or a block."""
         candidate, core = cast(Content, draft["candidate"]), cast(Content, draft["core"])
         slot, total = cast(int, core["height"]), cast(bytes, draft["total"])
         collects = candidate[KIND] == "CollectionCandidate"
@@ -214,6 +220,13 @@ class Overheard:
         if self._norm is None:
             raise Violation("BAD_PROOF", "a coalition that proves norms", "another")
         return self._norm
+
+
+@cache
+def _disclosure_of(kind: str) -> Disclosure:
+    """The disclosure of a kind of message; other parts of messages have none of their own."""
+    named = (each for each in WireMessage.__subclasses__() if each.__name__ == kind)
+    return next((each.discloses for each in named), Disclosure.NOTHING)
 
 
 def _is_model(file: bytes, tensors: Digest) -> bool:

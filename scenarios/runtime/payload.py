@@ -15,7 +15,7 @@ from tclearn.consensus.messages import Accuse, Input, Validated
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.wire import Checks, Purpose, WireMessage
+from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
 
 from .trace import Word
 
@@ -72,6 +72,7 @@ class SyncRequest(WireMessage):
 
     slot = None
     purpose = Purpose.CATCH_UP
+    discloses = Disclosure.NOTHING
 
     def checks(self, height: int) -> Checks:
         """Nothing: it is not signed."""

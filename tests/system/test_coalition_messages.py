@@ -26,8 +26,8 @@ MESSAGES = [each for each in CLASSES if issubclass(each, WireMessage)]
 
 
 @pytest.mark.parametrize("message", MESSAGES)
-def test_a_message_states_its_slot_size_and_purpose(message: type) -> None:
-    assert {"slot", "size_bytes", "purpose"} <= set(dir(message))
+def test_a_message_states_its_slot_size_purpose_and_disclosure(message: type) -> None:
+    assert {"slot", "size_bytes", "purpose", "discloses"} <= set(dir(message))
 
 
 def test_every_message_has_exactly_one_handler() -> None:

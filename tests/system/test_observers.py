@@ -111,7 +111,7 @@ def test_masks_hide_updates_from_all_but_all_others_together_and_sessions_hide_t
     frame = next(each for each in tap.frames if len(each.receivers) == 3)
     (one, other, _), record = frame.receivers, frame.records[0]
     keys = tap.session_of(frame.sender, other)
-    with pytest.raises(ChannelError, match="does not open"):
+    with pytest.raises(ChannelError, match="fails to decrypt"):
         Receiver(keys, NodeId(frame.sender)).open("message", record)
     assert one != other
 
@@ -127,7 +127,7 @@ def test_what_others_tell_each_other_opens_with_no_key_that_two_hospitals_have(
     assert between
     for frame, key in product(between, keys_of(tap, {one, other})):
         receiver = Receiver(SessionKeys(link, key, key), NodeId(frame.sender))
-        with pytest.raises(ChannelError, match="does not open"):
+        with pytest.raises(ChannelError, match="fails to decrypt"):
             receiver.open("message", frame.records[0])
         with pytest.raises(InvalidTag):
             ChaCha20Poly1305(key).decrypt(bytes(12), frame.body, b"message")

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.wire import Checks, Purpose, WireMessage
+from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
 
 from ...runtime.payload import Effects, Post, Wait
 from ...scenario.faults import hospital_of
@@ -28,6 +28,7 @@ class Ping(WireMessage):
     slot = None
     size_bytes = 16
     purpose = Purpose.CATCH_UP
+    discloses = Disclosure.NOTHING
 
     def checks(self, height: int) -> Checks:
         """Nothing: it is not signed."""

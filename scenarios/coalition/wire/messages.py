@@ -43,7 +43,7 @@ from tclearn.ledger.format.data_blocks import DATA_STATEMENT
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.notice import EvidenceNotice, Notice
 from tclearn.ledger.format.seal import NodeSeal, Seal
-from tclearn.ledger.wire import Checks, Purpose, WireMessage
+from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
 
 AHEAD: Final = 2
 """A hospital asks for something in the second slot after its last block, so that all hear of it."""
@@ -137,6 +137,8 @@ class StatementMessage(WireMessage):
     again: bool = False
     """Whether it was sent before: its sender waits, and may have missed the decision."""
 
+    discloses = Disclosure.DRAFT
+
     @property
     def slot(self) -> int:
         """The slot it belongs to."""
@@ -211,6 +213,7 @@ class UpdateMessage(WireMessage):
     """The author's over an encrypted payload, for those who open the sum; else empty."""
 
     purpose = Purpose.UPDATE
+    discloses = Disclosure.UPDATE
 
     @property
     def size_bytes(self) -> int:
@@ -251,6 +254,7 @@ class DraftRequest(WireMessage):
     """The value decided if the proposal is accepted."""
 
     purpose = Purpose.CATCH_UP
+    discloses = Disclosure.NOTHING
 
     @property
     def size_bytes(self) -> int:
@@ -275,6 +279,7 @@ class NoticeMessage(WireMessage):
 
     slot = None
     purpose = Purpose.PROPOSAL
+    discloses = Disclosure.NOTHING
 
     @property
     def size_bytes(self) -> int:
@@ -300,6 +305,7 @@ class MissedAnswer(WireMessage):
 
     slot = None
     purpose = Purpose.CATCH_UP
+    discloses = Disclosure.BLOCKS
 
     @property
     def size_bytes(self) -> int:
@@ -349,6 +355,7 @@ class HeadMessage(WireMessage):
 
     slot = None
     purpose = Purpose.CHECKPOINT
+    discloses = Disclosure.NOTHING
 
     @property
     def size_bytes(self) -> int:
@@ -372,6 +379,7 @@ class CosignatureMessage(WireMessage):
 
     slot = None
     purpose = Purpose.CHECKPOINT
+    discloses = Disclosure.NOTHING
 
     @property
     def size_bytes(self) -> int:
@@ -395,6 +403,7 @@ class ReviewRequest(WireMessage):
 
     slot = None
     purpose = Purpose.RECORDS
+    discloses = Disclosure.NOTHING
 
     @property
     def size_bytes(self) -> int:
@@ -421,6 +430,7 @@ class ReviewSums(WireMessage):
 
     slot = None
     purpose = Purpose.REVIEW
+    discloses = Disclosure.NOTHING
 
     @property
     def size_bytes(self) -> int:

@@ -11,7 +11,7 @@ from typing import Final
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.wire import Checks, Purpose, WireMessage
+from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
 
 TERM_LABEL: Final = "tclearn/sum-term/v1"
 """Domain label and FIPS 204 context of an author's signature over its encrypted update."""
@@ -53,6 +53,7 @@ class SumRequest(WireMessage):
     """The leader's, over ``tclearn/sum-request/v1``."""
 
     purpose = Purpose.OPENING
+    discloses = Disclosure.CIPHERTEXTS
 
     @property
     def size_bytes(self) -> int:
@@ -81,6 +82,7 @@ class PartialMessage(WireMessage):
     """The holder's, over the question and this part."""
 
     purpose = Purpose.OPENING
+    discloses = Disclosure.NOTHING
 
     @property
     def size_bytes(self) -> int:
