@@ -308,9 +308,7 @@ class CkksEvaluator:
         handle = sealapi().Ciphertext()
         with seal_errors("rescaling"):
             self._evaluator.rescale_to_next(product.handle, handle)
-        handle.scale = _scales(self.parameters)[
-            product.levels - 1
-        ]  # the scales are equal except for the last bit
+        handle.scale = _scales(self.parameters)[product.levels - 1]  # equal up to the last bit
         return Encrypted(self.parameters, handle, product.levels - 1)
 
 

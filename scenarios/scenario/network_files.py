@@ -141,9 +141,7 @@ def _parse(path: Path) -> "nx.Graph[Any]":
     if sum(1 for _ in islice(part.finditer(text), count_max + 1)) > count_max:
         raise ScenarioError(f"{path}: expected at most {count_max} {name}, found more")
     if suffix == ".graphml" and len(_GRAPH.findall(text)) > 1:
-        raise ScenarioError(
-            f"{path}: expected one graph, found several"
-        )  # further graphs would be ignored
+        raise ScenarioError(f"{path}: expected one graph, found several")  # the rest would be lost
     try:
         if suffix == ".gml":
             parsed: nx.Graph[Any] = nx.parse_gml(text, label=None)  # type: ignore[call-overload]  # stub

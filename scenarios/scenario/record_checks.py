@@ -1,19 +1,35 @@
 """The relations of `data.arrivals` and `withdraw` to the rest of a scenario."""
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from dataclasses import dataclass
 
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.data_blocks import DATA_BLOCKS_MAX
 
 from .checks import Break, Path, unknown_hospital
-from .faults import IgnoreConsent
-from .notices import Unlearn, Withdraw
+from .data_section import DataSection
+from .faults import Fault, IgnoreConsent
+from .learning_sections import TrainingSection, ValidationSection
+from .notices import Notice, Unlearn, Withdraw
+from .withdrawals import Withdrawal
 
-if TYPE_CHECKING:
-    from .scenario import Scenario
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecordContext:
+    """The parts of a scenario that arrivals and withdrawals are checked against."""
+
+    keeps_blocks: bool
+    data: DataSection
+    withdraw: tuple[Withdrawal, ...]
+    hospitals: tuple[NodeId, ...]
+    rounds: int
+    training: TrainingSection
+    validation: ValidationSection
+    faults: tuple[Fault, ...]
+    notices: tuple[Notice, ...]
 
 
-def breaks_in_records(scenario: "Scenario") -> Iterator[Break]:
+def breaks_in_records(scenario: RecordContext) -> Iterator[Break]:
     """Check arrivals and withdrawals, and what needs or excludes them."""
     yield from _breaks_in_arrivals(scenario)
     yield from _breaks_in_withdrawals(scenario)
@@ -24,7 +40,7 @@ def breaks_in_records(scenario: "Scenario") -> Iterator[Break]:
         yield ("data", "random_salts"), "requires data.arrivals or withdraw; only they use salts"
 
 
-def _breaks_in_arrivals(scenario: "Scenario") -> Iterator[Break]:
+def _breaks_in_arrivals(scenario: RecordContext) -> Iterator[Break]:
     section, path = scenario.data.arrivals, ("data", "arrivals")
     if section is None:
         return
@@ -44,7 +60,7 @@ def _breaks_in_arrivals(scenario: "Scenario") -> Iterator[Break]:
         yield (*path, "drift", "population"), "the dates determine when patients arrive; remove it"
 
 
-def _breaks_in_withdrawals(scenario: "Scenario") -> Iterator[Break]:
+def _breaks_in_withdrawals(scenario: RecordContext) -> Iterator[Break]:
     for index, each in enumerate(scenario.withdraw):
         path, named = ("withdraw", index), each.fraction_ppm is None
         if each.hospital is not None:
@@ -68,7 +84,7 @@ def _breaks_in_withdrawals(scenario: "Scenario") -> Iterator[Break]:
             yield ("faults", index), "'ignore-consent' requires a section 'withdraw'"
 
 
-def _conflicts(scenario: "Scenario") -> Iterator[tuple[Path, str]]:
+def _conflicts(scenario: RecordContext) -> Iterator[tuple[Path, str]]:
     if scenario.training.pipeline:
         yield ("training", "pipeline"), "it trains before the records of the round are known"
     if scenario.data.root_fraction_ppm:

@@ -207,6 +207,22 @@ def test_a_scenario_without_the_later_keys_has_the_digest_that_it_had() -> None:
     )
 
 
+def test_a_later_key_that_is_used_changes_the_digest() -> None:
+    from tclearn.scenarios.scenario.load import scenario_digest
+
+    settings = ("data.expert_fraction=10 %", "faults.0.stolen_key=true", "expect.budget=any")
+    digests = {scenario_digest(load("quickstart", [each])) for each in (*settings, "seed=42")}
+    assert len(digests) == 4
+
+
+def test_a_misnamed_later_key_is_refused() -> None:
+    from tclearn.scenarios.scenario.data_section import DataSection
+    from tclearn.scenarios.scenario.later_keys import later_keys
+
+    with pytest.raises(LookupError, match="DataSection has no key 'expert_fraction_ppm'"):
+        later_keys({DataSection: {"expert_fraction_ppm": 0}})
+
+
 def test_roles_are_found_in_a_wide_table_with_misleading_names():
     frame = pd.DataFrame(CHANCE.normal(size=(COUNT, 20))).add_prefix("x")
     frame["patient_age"] = CHANCE.integers(20, 90, COUNT)

@@ -1,11 +1,12 @@
 """Analysis of quorum sets: which nodes can halt a network, and which can split it.
 
 Build an ``Fbas`` from the quorum sets, then ask whether two disjoint quorums exist
-(``disjoint_quorums``), which sets can agree alone (``minimal_quorums``), which halt the rest by crashing (``minimal_blocking_sets``),
-and which split it if they are Byzantine (``minimal_splitting_sets``). Families are given as orbits
-of interchangeable nodes with exact counts. Every search checks a
-``Deadline``; on expiry a ``Family`` is marked incomplete, and a ``Minimum`` has proven bounds. All
-answers are exact; solvers (extra ``solvers``) only make them faster.
+(``disjoint_quorums``), which sets can agree alone (``minimal_quorums``), which halt the rest by
+crashing (``minimal_blocking_sets``), and which split it if they are Byzantine
+(``minimal_splitting_sets``). Families are given as orbits of interchangeable nodes with exact
+counts. Every search checks a ``Deadline``; on expiry a ``Family`` is marked incomplete, and a
+``Minimum`` has proven bounds. All answers are exact; solvers (extra ``solvers``) only make them
+faster.
 
 Each question is about the network as given. ``satisfiable(fbas)`` restricts it to the nodes that
 some quorum contains, and ``core(fbas)`` to the components that contain a quorum. Only splitting

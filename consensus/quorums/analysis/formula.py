@@ -72,7 +72,7 @@ class Clauses:
             row = below
 
     def _cell(self, row: dict[int, int], count: int, place: int) -> list[int]:
-        """The variable for ``count`` of the first ``place`` literals, or none: that cannot be."""
+        """The variable for ``count`` of the first ``place`` literals; none if impossible."""
         if count > place:
             return []
         if count not in row:

@@ -116,9 +116,7 @@ def _classes(
     classes: list[list[str]] = []
     late = False
     for name in sorted(masks, key=lambda name: (-masks[name].bit_count(), name)):
-        late = (
-            late or deadline()
-        )  # each group is then its own class; the search has no time left anyway
+        late = late or deadline()  # then each group is its own class; time is up anyway
         for names in () if late else classes:
             if _interchangeable(trust, masks[names[0]], masks[name]):
                 names.append(name)

@@ -155,7 +155,7 @@ def orbit_of(fbas: Fbas, classes: tuple[int, ...], mask: int) -> Orbit:
 
 
 def collected(fbas: Fbas, classes: tuple[int, ...], masks: Iterator[int]) -> Family:
-    """The family of sets that a search finds, smallest first; not complete if its time was up."""
+    """The family of sets that a search finds, smallest first; incomplete after the deadline."""
     found: list[int] = []
     complete = True
     try:
