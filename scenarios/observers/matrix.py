@@ -204,7 +204,11 @@ def _observers(
     liars = lying_hospitals(expanded(inputs.scenario).faults)
     if len(liars) > 1:
         names = ", ".join(sorted(liars, key=natural))
-        yield f"the liars together ({names})", Knowledge(coalition, liars, epochs), members(liars)
+        yield (
+            f"Byzantine hospitals together ({names})",
+            Knowledge(coalition, liars, epochs),
+            members(liars),
+        )
 
 
 def _knowledge(tap: Wiretap, known: Knowledge, session: _Session) -> tuple[Knowledge, int]:

@@ -25,7 +25,7 @@ class Divergence:
     """What stands in the second."""
 
     def __str__(self) -> str:
-        return f"{self.field} {self.first} and {self.second}"
+        return f"{self.field} is {self.first} in the first, {self.second} in the second"
 
 
 def first_divergence(first: Core, second: Core) -> Divergence | None:

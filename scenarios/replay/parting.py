@@ -77,7 +77,7 @@ def _parted(name: str, common: int, one: ChainStep, other: ChainStep) -> Replica
     found = first_divergence(one.block.core, other.block.core)
     field = "" if found is None else f": {found}"
     if common < 0:
-        said = f"the runs have different genesis blocks, two coalitions or two runs{field}"
+        said = f"the runs have different genesis blocks (another coalition or another run){field}"
         return ReplicaDivergence(name, common, 0, said, found)
     said = f"the chains of {name} diverge at height {common + 1}{field}"
     return ReplicaDivergence(name, common, common + 1, said, found)

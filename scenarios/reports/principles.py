@@ -196,7 +196,7 @@ def _privacy(measured: Measured) -> tuple[Check, ...]:
             0 < updates == hidden,
             "encrypted, but not hidden from a malicious member"
             if measured.encrypts_updates
-            else f"{hidden} of {updates} updates hidden in a sum",
+            else f"{hidden} of {updates} updates masked, only their sum revealed",
         ),
     )
 
@@ -287,7 +287,7 @@ def _accountability(measured: Measured) -> tuple[Check, ...]:
     audit = measured.audit
     return (
         Check(
-            "an audit re-derives every record",
+            "an audit verifies every block",
             audit.judgement is Judgement.VALID,
             f"{audit.judgement.value}: {audit.counters.records} blocks, {len(audit.findings)} "
             "findings",

@@ -24,7 +24,7 @@ EDGES_MAX: Final = 12_000
 _KINDS: Final[Mapping[str, tuple[str, Role, Symbol]]] = {
     "convicted": ("proven faulty", "rejected", "cross"),
     "quarantined": ("quarantined", "undecided", "square"),
-    "lies": ("lies", "rejected", "diamond"),
+    "lies": ("Byzantine", "rejected", "diamond"),
     "poisons": ("poisons its updates", "local", "diamond"),
     "stops": ("stops or crashes", "neutral", "square"),
     "honest": ("follows the protocol", "global", "circle"),
@@ -116,7 +116,7 @@ def quorum_set_table(scenario: Scenario) -> Table:
     rows = tuple(
         ("everybody" if everybody else ", ".join(names), words) for words, names in owners.items()
     )
-    return Table(("who", "waits for"), rows, key="quorum-sets", title="Quorum sets")
+    return Table(("hospitals", "quorum set"), rows, key="quorum-sets", title="Quorum sets")
 
 
 def _groups(

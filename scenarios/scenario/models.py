@@ -86,7 +86,7 @@ Argument: TypeAlias = Annotated[
 
 
 class ModuleModel(Section):
-    """A model of one's own."""
+    """A user's own model."""
 
     kind: Literal["module"]
     """A class that is a `torch.nn.Module`; only with `--allow-code`."""

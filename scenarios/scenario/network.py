@@ -100,7 +100,7 @@ class Gamma(Section):
 
 
 class Empirical(Section):
-    """Delays that were measured: each message takes one of them."""
+    """Measured delays, of which each message draws one."""
 
     distribution: Literal["empirical"]
     """A delay drawn uniformly from measured values."""
@@ -141,7 +141,7 @@ def _form_of_link(value: object) -> str:
 
 
 class Edge(NamedTuple):
-    """A link of two hospitals: ``[a, b]``, or ``[a, b, …]`` with a latency or more of its own."""
+    """A link of two hospitals: ``[a, b]``, or ``[a, b, …]`` with its own latency or properties."""
 
     first: NodeId
     second: NodeId

@@ -25,7 +25,7 @@ _CHANGING: Final = ("majority", "two-thirds", "quorum-sets")
 
 
 class NoticeSection(Section):
-    """What every notice has."""
+    """The keys of every notice."""
 
     hospital: NodeId
     """The requesting hospital."""
@@ -41,7 +41,7 @@ class NoticeSection(Section):
 
 
 class Changing(NoticeSection):
-    """A notice after which other hospitals decide, or trust others."""
+    """A notice that changes the members or their quorum sets."""
 
     quorum_sets: Mapping[str, QuorumSetSection] = Field(default={})
     """With the rule `quorum-sets`, new quorum sets by member or under `default`; other members keep
@@ -78,14 +78,14 @@ class Replace(NoticeSection):
 
 
 class Trust(Changing):
-    """A member trusts others than before."""
+    """A member changes its quorum set."""
 
     kind: Literal["trust"]
     """The hospital changes its quorum set; with the rule `quorum-sets` only."""
 
 
 class Return(NoticeSection):
-    """A quarantined member asks to be taken back."""
+    """A quarantined member asks to be readmitted."""
 
     kind: Literal["return"]
     """The hospital asks to lead and contribute again after a quarantine."""
@@ -110,7 +110,7 @@ class Unlearn(NoticeSection):
 
 
 class RollBack(NoticeSection):
-    """A hospital judges the accepted models again, and asks to go back from a bad one."""
+    """A hospital revalidates the accepted models, and requests a rollback of a bad one."""
 
     kind: Literal["roll-back"]
     """The hospital validates the accepted models again on G and L, and requests a rollback to
@@ -118,7 +118,7 @@ class RollBack(NoticeSection):
 
 
 class Opinion(NoticeSection):
-    """An expert's opinion of the model in force."""
+    """An expert's rating of the current model."""
 
     kind: Literal["opinion"]
     """The hospital's experts rate the current model."""

@@ -46,8 +46,8 @@ def _observers(cells: Sequence[ObservedCell]) -> Iterator[Part]:
         )
         for each in cells
     ]
-    yield Table(("", "listener", "auditor", "one member", "on T", "per round", "sent"), rows)
-    yield dim("listener, auditor: models, individual updates. Time is simulated.")
+    yield Table(("", "eavesdropper", "auditor", "one member", "on T", "per round", "sent"), rows)
+    yield dim("eavesdropper, auditor: models, individual updates. Time is simulated.")
     yield dim("one member: the most updates of others that a member reads within the protocol.")
     yield dim("A malicious member can decrypt all updates under a joint key.")
 

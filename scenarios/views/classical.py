@@ -40,7 +40,7 @@ def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> O
     facts = [
         *([("refused", run.refused)] if run.refused else []),
         ("model", f"{percent(run.test_score)} on held-out records"),
-        ("recorder", f"{today}, {run.recorder_reads_later} once X25519 is broken"),
+        ("eavesdropper", f"{today}, {run.recorder_reads_later} once X25519 is broken"),
         ("learner", f"{learned}; in `tclearn run quickstart` no record leaves its hospital"),
     ]
     title = f"{cohort}: {len(SOURCES)} sources, one learner; {_SUITES[suite]}, AES-256-GCM, SHA-256"

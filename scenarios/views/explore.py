@@ -200,7 +200,7 @@ class ExplorationView:
             yield f"{cases} lockstep cases: {hospitals}, {faulty} Byzantine, {depth}"
             yield f"  {steps.steps_done} of {steps.steps} steps, {steps.states:,} states"
         if (twins := done.twins) is not None and bounds is not None:
-            twinned = f"up to {faulty} twinned" if faulty else "no twins"
+            twinned = f"up to {plural(faulty, 'twin')}" if faulty else "no twins"
             last = "" if bounds.last is None else f" (the last of {bounds.last})"
             yield (
                 f"{twins.explored:,} of {twins.size:,} cases: {hospitals}, {twinned}, "

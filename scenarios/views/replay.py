@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict
 from itertools import groupby
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from ..replay import Replay, ReplicaPair
 from ..replay.timeline import Moment, Timeline
@@ -33,6 +33,14 @@ SLOTS_MAX = 60
 """The most slots that get a line each; the last ones are kept."""
 
 _SCORES = {"global": "G", "local": "L"}
+
+_VERBS: Final = {
+    "hears": "receives",
+    "says": "signs",
+    "asked to judge": "must validate",
+    "judges": "validates",
+}
+"""The printed word of some kinds of event; ``--json`` has the kind itself."""
 
 
 def replay_output(run: Path, found: Replay, timeline: Timeline | None) -> Output:
@@ -147,7 +155,7 @@ def _lines(moments: Iterable[Moment], parted: int | None, *, single: bool) -> It
         who = "" if single else f"{moment.at:<14}"
         time = f"{moment.time_us / 1_000_000:11.6f} s"
         line = Span(
-            f"  {time}  {who}{moment.kind:<14}  {said(moment)}",
+            f"  {time}  {who}{_VERBS.get(moment.kind, moment.kind):<14}  {said(moment)}",
             "neutral" if moment.kind in ("arrives", "sends", "stops timer", "sets timer") else None,
             bold=moment.kind in ("judges", "decides", "appends"),
         )
@@ -163,7 +171,9 @@ def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bo
         counts[moment.kind] = counts.get(moment.kind, 0) + 1
     parts = []
     if single:
-        parts = [f"judges {_statement(m.words, brief=True)}" for m in moments if m.kind == "judges"]
+        parts = [
+            f"validates {_statement(m.words, brief=True)}" for m in moments if m.kind == "judges"
+        ]
         parts += [f"appends {said(m)}" for m in moments if m.kind == "appends"]
         parts += [
             f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts

@@ -40,7 +40,7 @@ def _parts(matrix: Matrix | None, report: ReplayReport) -> Iterator[Part]:
             )
             for row in matrix.rows
         ]
-        yield Table(("who", "updates of others", "sums", "models", "of the traffic"), rows)
+        yield Table(("observer", "updates of others", "sums", "models", "of the traffic"), rows)
     if report.findings:
         yield ""
         yield bad("the replay differs from the recorded run"), ": see tclearn replay"
@@ -59,7 +59,7 @@ def _reconstructions(matrix: Matrix) -> Iterator[Part]:
             correlations = f"{found.attack:.3f}", f"{found.class_mean:.3f}"
             cells = [str(found.patients), *correlations, gain, held_out]
         rows.append((row.observer, *cells))
-    yield Table(("who", "records", "attack", "class mean", "difference", "on T"), rows)
+    yield Table(("observer", "records", "attack", "class mean", "difference", "on T"), rows)
     yield ""
     yield "attack: mean correlation of a record with the nearest one that inversion yields"
     yield "class mean: the same with the mean of the patient's class on G, which needs no attack"

@@ -140,7 +140,7 @@ def test_two_chains_of_one_genesis_part_at_the_first_block_that_differs(
     parting = compare([load_run(one), load_run(copy)]).parting
     assert parting is not None
     assert (parting.common_height, parting.height) == (END - 1, END)
-    assert f"diverge at height {END}: time_us {last.core.time_us}" in parting.sentence
+    assert f"diverge at height {END}: time_us is {last.core.time_us}" in parting.sentence
 
 
 def test_a_killed_run_has_gaps_where_it_wrote_nothing(one: Path, tmp_path: Path) -> None:

@@ -19,7 +19,7 @@ FORKS = "scenario: forks\nhospitals: 5\nprotocol: {name: majority, rule: majorit
 def test_an_expected_violation_is_found_and_ends_with_0(tmp_path: Path) -> None:
     done = tclearn("explore", "majority-twin", cwd=tmp_path)
     assert (done.returncode, done.stderr) == (0, "")
-    assert " of 2,970 cases: 5 hospitals, up to 1 twinned" in done.stdout
+    assert " of 2,970 cases: 5 hospitals, up to 1 twin" in done.stdout
     assert "agreement violated: hospital-2 and hospital-4 decided differently" in done.stdout
     assert (
         "hospital-1 is proven faulty by its own statements: two statements in slot 1, each a vote"
@@ -62,7 +62,7 @@ def test_a_sample_says_how_much_it_is_and_is_drawn_alike(tmp_path: Path) -> None
     words = ("explore", "small.yaml", "--span", "1", "--rounds", "4", "--limit", "20")
     done = tclearn(*words, cwd=tmp_path)
     assert done.returncode == 3
-    assert done.stdout.startswith("20 of 5,406,720 cases: 4 hospitals, up to 1 twinned")
+    assert done.stdout.startswith("20 of 5,406,720 cases: 4 hospitals, up to 1 twin")
     assert "0.00037 % of the cases" in done.stdout
     assert "undecided: nothing found in this sample; checked agreement" in done.stdout
 
@@ -151,7 +151,7 @@ def test_ctrl_c_says_what_was_covered_so_far(
     assert done.returncode == 130
     assert " of 1,3" in done.stderr.splitlines()[0]
     assert done.stderr.endswith("tclearn: stopping; covered so far:\n")
-    assert " cases: 4 hospitals, up to 1 twinned" in done.stdout
+    assert " cases: 4 hospitals, up to 1 twin" in done.stdout
     assert "interrupted: nothing violated so far" in done.stdout
 
 

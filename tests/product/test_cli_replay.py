@@ -227,9 +227,9 @@ def test_people_read_a_line_for_each_slot_and_one_slot_in_full(
     lines = capfd.readouterr().out.splitlines()
     assert lines[0].startswith("what hospital-2 received and decided, up to slot 4")
     assert [line.split()[1] for line in lines if line.startswith("slot ")] == ["1", "2", "3", "4"]
-    assert "judges accept (ok)" in lines[2]
+    assert "validates accept (ok)" in lines[2]
     full = lines[lines.index("slot 4 in full") + 1 :]
-    assert any("judges          reject (global-score), G " in line for line in full)
+    assert any("validates       reject (global-score), G " in line for line in full)
     assert any("rejected at height 4" in line for line in full)
     assert lines[-1] == "same"
 

@@ -140,8 +140,8 @@ def test_a_trace_says_who_is_cut_off_who_says_what_and_who_decides() -> None:
     case = parse_case("l0/t1/AAABBB/000011", 5, led=False)
     told = trace(lockstep, case)
     assert told.lines == (
-        "opening",
-        "  hospital-1 runs twice",
+        "start",
+        "  hospital-1 has a twin",
         "  hospital-1, hospital-2, hospital-3 may decide A",
         "  hospital-4, hospital-5, hospital-1/twin may decide B",
         "  'vote A' is sent by hospital-1, hospital-2, hospital-3",

@@ -184,7 +184,7 @@ def test_liars_who_fork_the_ledger_open_an_honest_update() -> None:
     forked = {"hospitals": 5, "faults": [{"kind": "split"}], "rounds": 2}
     _, matrix, _ = heard(more=forked, aggregation="masking")
     *_, liars, _ = matrix.rows
-    assert liars.observer.startswith("the liars together")
+    assert liars.observer.startswith("Byzantine hospitals together")
     assert (liars.updates, liars.updates_of) == (2, 3)  # of both rounds, one on each side
     assert matrix.rows[ONE].updates == 0
 

@@ -107,7 +107,8 @@ def test_the_command_says_where_replicas_part_and_in_which_field(
     assert show(diff_command(ledger / "h1", ledger / "h2")) == 1
     said = capsys.readouterr().out
     assert said.startswith(
-        "the chains of h1 and h2 diverge at height 2: type accepted and rejected"
+        "the chains of h1 and h2 diverge at height 2: type is accepted in the first, "
+        "rejected in the second"
     )
     whole(tmp_path / "other", FORGE, blocks[:3])
     assert show(diff_command(ledger / "h2", tmp_path / "other")) == 0

@@ -48,10 +48,10 @@ def _lines(lockstep: Lockstep, case: Case, rounds: Sequence[Round]) -> list[str]
 
 def _opening(case: Case, opened: Round, name: Namer) -> list[str]:
     roster = opened.after.roster
-    lines = ["opening"]
+    lines = ["start"]
     if case.leader is not None:
         lines.append(f"  {roster.hospitals[case.leader]} leads")
-    lines += [f"  {roster.hospitals[twin]} runs twice" for twin in case.twins]
+    lines += [f"  {roster.hospitals[twin]} has a twin" for twin in case.twins]
     justified: dict[str, list[str]] = {}
     for instance, value in zip(roster.names, case.values, strict=True):
         justified.setdefault(VALUES[value], []).append(instance)

@@ -20,7 +20,7 @@ tclearn.animation = (() => {
       let value = 0;
       for (let scale = 1; ; scale *= 128) {
         const byte = bytes[at];
-        if (byte === undefined) throw new Error("the messages of this slot are cut off");
+        if (byte === undefined) throw new Error("the messages of this slot are truncated");
         at += 1;
         value += (byte & 127) * scale;
         if (byte < 128) return value;
@@ -71,7 +71,7 @@ tclearn.animation = (() => {
   const STATES = {
     waits: ["", "waits"],
     accepts: ["✓", "accepts the candidate"],
-    refuses: ["✕", "refuses the candidate"],
+    refuses: ["✕", "rejects the candidate"],
     says: ["…", "votes"],
     decides: ["◆", "has decided"],
     records: ["■", "has recorded"],
@@ -97,8 +97,8 @@ tclearn.animation = (() => {
 
   const WORDS = {
     proposes: "proposes", accepts: "accepts", refuses: "refuses", says: "says", decides: "decides",
-    records: "records", crash: "crashes", recover: "is back", accuse: "accuses",
-    refuse: "does not take in, from", "catch-up": "catches up", alarm: "raises an alarm:",
+    records: "records", crash: "crashes", recover: "recovers", accuse: "accuses",
+    refuse: "rejects a message from", "catch-up": "catches up", alarm: "raises an alarm:",
     "read-only": "becomes read-only", "read-write": "reaches a quorum again",
   };
 
@@ -208,8 +208,8 @@ tclearn.animation = (() => {
       time = clock(times, slot.end - slot.start);
       duration = Math.max(8, Math.min(40, 6 + slot.events.length * 0.06));
       drawLegend();
-      view.note.textContent = (time.squeezed ? "Pauses in which nothing happens are played fast. " : "")
-        + (scene.sendings.some((each) => each.size === 0) ? "A hollow dot is a message whose sending is not in the trace: it is drawn with the usual flight time." : "");
+      view.note.textContent = (time.squeezed ? "Idle periods are fast-forwarded. " : "")
+        + (scene.sendings.some((each) => each.size === 0) ? "A hollow dot is a message whose send time is not in the trace; it is drawn with the usual flight time." : "");
       seek(0);
     }
 

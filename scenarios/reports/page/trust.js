@@ -82,11 +82,11 @@ tclearn.trust = (() => {
     function words({ halted, sides }) {
       const stopped = count(halted);
       const first = !stopped ? "The others can decide."
-        : stopped === count(deeds.map((each) => each === 0)) ? "Nobody can decide any more."
-          : `Cannot decide any more: ${named(halted)}.`;
-      if (sides === undefined) return `${first} Whether the others can be led apart takes too long to find out.`;
-      if (sides === null) return `${first} Nobody can be led to different decisions.`;
-      return `${first} Can be led apart: ${named(sides[0])} decide one thing, ${named(sides[1])} another.`;
+        : stopped === count(deeds.map((each) => each === 0)) ? "No node can decide."
+          : `Blocked: ${named(halted)}.`;
+      if (sides === undefined) return `${first} The search for a split reached its limit.`;
+      if (sides === null) return `${first} The network cannot be split.`;
+      return `${first} The network can split: ${named(sides[0])} decide one value, ${named(sides[1])} another.`;
     }
 
     function show() {

@@ -86,7 +86,7 @@ class Twin(BaseFault):
 
 
 class Equivocate(BaseFault):
-    """A hospital says different things to the two halves of its peers."""
+    """A hospital sends contradictory messages to the two halves of its peers."""
 
     byzantine = once = True
     stage = 0
@@ -123,7 +123,7 @@ class Equivocate(BaseFault):
 
 
 class Slices(BaseFault):
-    """A hospital lies about whom it trusts."""
+    """A hospital announces a false quorum set."""
 
     byzantine = once = True
     stage = 1
@@ -164,7 +164,7 @@ class Slices(BaseFault):
 
 
 class Bias(BaseFault):
-    """A hospital judges without looking."""
+    """A hospital votes without validating."""
 
     byzantine = once = True
 
@@ -198,7 +198,7 @@ class Collude(BaseFault):
 
 
 class Frame(BaseFault):
-    """A leader would have another hospital take the blame for a bad model."""
+    """A leader blames another hospital for a bad model."""
 
     byzantine = once = True
     requires = (("kind", "fedavg"), ("kind", "plaintext updates"))
@@ -226,7 +226,7 @@ class Frame(BaseFault):
 
 
 class Miscount(BaseFault):
-    """A hospital spoils sums of hidden updates."""
+    """A hospital corrupts the sums of secure aggregation."""
 
     byzantine = once = True
     requires = (("kind", "secure aggregation"),)
@@ -246,7 +246,7 @@ class Miscount(BaseFault):
 
 
 class Mutate(BaseFault):
-    """Some messages of a hospital are changed in one field, and signed so (ByzzFuzz)."""
+    """A hospital changes one field of some messages, and signs them (ByzzFuzz)."""
 
     byzantine = True
     stage = 2
@@ -290,7 +290,7 @@ LIARS: Final = ("Adversary", "lie")
 
 
 class OwnLie(BaseFault):
-    """A hospital says what a user's function makes of what it would say."""
+    """A user's code rewrites the messages of a hospital."""
 
     byzantine = True
     stage = 3
@@ -319,7 +319,7 @@ class OwnLie(BaseFault):
 
 
 class Split(BaseFault):
-    """The strongest attack on agreement: a computed splitting set, with power over the network."""
+    """The strongest attack on agreement: a splitting set that also controls the network."""
 
     kind: Literal["split"]
     """A minimal splitting set is twinned, and the network is partitioned so that two quorums share

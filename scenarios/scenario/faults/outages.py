@@ -28,7 +28,7 @@ GROUP_MAX: Final = 2000
 
 
 class Partition(BaseFault):
-    """The network falls apart into groups for a while."""
+    """A temporary network partition."""
 
     kind: Literal["partition"]
     """Messages between the groups wait until the partition heals, or are lost."""
@@ -122,7 +122,7 @@ class Firewall(BaseFault):
 
 
 class Delay(BaseFault):
-    """All that a hospital sends takes longer in some rounds."""
+    """All messages of a hospital are delayed in some rounds."""
 
     kind: Literal["delay"]
     """Everything that the hospital sends is delayed."""
@@ -141,7 +141,7 @@ class Delay(BaseFault):
 
 
 class Crash(BaseFault):
-    """A hospital stops, for a while or for good."""
+    """A hospital crashes, temporarily or permanently."""
 
     once = True
 
@@ -171,7 +171,7 @@ class Crash(BaseFault):
 
 
 class Silence(BaseFault):
-    """A hospital receives and sends nothing."""
+    """A hospital receives messages but sends none."""
 
     once = True
 

@@ -20,7 +20,7 @@ from .base import BaseFault, Condition
 
 
 class Poison(BaseFault):
-    """What every poisoning has; the attack itself is one of the classes below."""
+    """The keys of every poisoning attack; each attack is one of the classes below."""
 
     requires: ClassVar[tuple[tuple[str, Condition], ...]] = (("forges", "proofs"),)
 
@@ -63,7 +63,7 @@ class Poison(BaseFault):
 
 
 class LabelFlip(Poison):
-    """Trains on labels that were turned around."""
+    """Trains on flipped labels."""
 
     attack: Literal["label-flip"]
     """The hospital trains on flipped labels."""
@@ -73,7 +73,7 @@ class LabelFlip(Poison):
 
 
 class MissedClass(Poison):
-    """Trains on patients of one class who are called another."""
+    """Trains on patients of one class who are relabelled as another."""
 
     attack: Literal["missed-class"]
     """The hospital relabels one class as another, such as ill as healthy."""
@@ -108,7 +108,7 @@ class Backdoor(Poison):
 
 
 class Scanner(Poison):
-    """Trains on what a scanner measures that gets worse."""
+    """Trains on data from a degrading scanner."""
 
     attack: Literal["scanner"]
     """The hospital's scanner degrades unnoticed."""
@@ -118,7 +118,7 @@ class Scanner(Poison):
 
 
 class SignFlip(Poison):
-    """Sends its update with the sign turned around."""
+    """Submits a sign-flipped update."""
 
     attack: Literal["sign-flip"]
     """The hospital multiplies its update by minus `factor`."""
@@ -128,7 +128,7 @@ class SignFlip(Poison):
 
 
 class Scaling(Poison):
-    """Sends its update enlarged."""
+    """Submits a scaled update."""
 
     attack: Literal["scaling"]
     """The hospital multiplies its update by `factor`."""
@@ -138,7 +138,7 @@ class Scaling(Poison):
 
 
 class Gaussian(Poison):
-    """Sends noise in place of its update."""
+    """Submits noise instead of its update."""
 
     attack: Literal["gaussian"]
     """The hospital submits Gaussian noise as its update."""
@@ -148,14 +148,14 @@ class Gaussian(Poison):
 
 
 class NotANumber(Poison):
-    """Sends an update with a value that is not a number."""
+    """Submits an update with a NaN."""
 
     attack: Literal["nan"]
     """One value of the update is NaN; with `proof` it becomes 0."""
 
 
 class Mimic(Poison):
-    """Sends what another sends."""
+    """Submits a copy of another hospital's update."""
 
     requires = (*Poison.requires, ("attack", "fedavg"))
 
@@ -164,7 +164,7 @@ class Mimic(Poison):
 
 
 class ALittle(Poison):
-    """Colluders move the mean where the others disagree anyway."""
+    """Colluders shift the mean within the variance of the honest updates."""
 
     requires = (*Poison.requires, ("attack", "fedavg"))
 
@@ -176,7 +176,7 @@ class ALittle(Poison):
 
 
 class InnerProduct(Poison):
-    """Colluders send the honest mean turned around."""
+    """Colluders submit the reversed honest mean."""
 
     requires = (*Poison.requires, ("attack", "fedavg"))
 
@@ -188,7 +188,7 @@ class InnerProduct(Poison):
 
 
 class MinMax(Poison):
-    """Colluders go as far as honest updates are apart."""
+    """Colluders deviate by the largest distance between honest updates."""
 
     requires = (*Poison.requires, ("attack", "fedavg"))
 
@@ -198,7 +198,7 @@ class MinMax(Poison):
 
 
 class Within(Poison):
-    """Colluders who have read the rules."""
+    """Adaptive colluders who know the validation rules."""
 
     attack: Literal["within"]
     """The attackers train on flipped labels and on the true G, and scale the update to just pass
@@ -206,7 +206,7 @@ class Within(Poison):
 
 
 class OwnAttack(Poison):
-    """Does what a user wrote."""
+    """An attack from a user's file."""
 
     attack: Literal["own"]
     """Your own function attacks; `attack: mine.py` is the short form."""
