@@ -3,7 +3,7 @@
 Console blocks show commands behind ``$`` and their output. Those of tclearn are run in README.md
 and other pages, the blocks of one section in one folder and in order. Digests, scores,
 simulated times and counts depend on the machine and on versions: their form is compared. All else
-is compared word by word.
+is compared word by word. A line of ``…`` stands for any number of omitted lines.
 
     python -m tests.product.test_docs_readme [PAGE ...]       renews the outputs that they show
 """
@@ -16,6 +16,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -36,6 +37,7 @@ SHOWN = (
 DOCUMENTS = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
 COLUMN_COUNT = 100
 """Width of the terminal that the README shows."""
+OMITTED = "…"
 
 FORMS = (
     (r"sha256/[0-9a-f]{2}/", "sha256/"),
@@ -127,6 +129,27 @@ def in_form(lines: list[str]) -> list[str]:
     return [line.rstrip() for line in text.splitlines()]
 
 
+def excerpt(printed: list[str], shown: list[str]) -> list[str]:
+    """Omit from an output what a document omits; nothing, if a line after a gap is not found."""
+    kept, rest = list[str](), printed
+    for before, line in pairwise(["", *"\n".join(shown).strip("\n").splitlines()]):
+        if before == OMITTED:
+            forms = [in_form([each]) for each in rest]
+            if in_form([line]) not in forms:
+                return printed
+            rest = rest[forms.index(in_form([line])) :]
+        kept, rest = ([*kept, line], rest) if line == OMITTED else (kept + rest[:1], rest[1:])
+    return kept if kept[-1:] == [OMITTED] else kept + rest
+
+
+@pytest.mark.parametrize(
+    ("shown", "agrees"),
+    [("a…d", True), ("…c…", True), ("a…c", False), ("…c…b…", False), ("…x…", False), ("b…", False)],
+)
+def test_an_excerpt_omits_lines_only_where_it_says_so(shown: str, agrees: bool) -> None:
+    assert (excerpt([*"abcd"], [*shown]) == [*shown]) is agrees
+
+
 @pytest.mark.parametrize(
     ("document", "title"), [(page, title) for page in SHOWN for title in sections(page)]
 )
@@ -134,7 +157,7 @@ def test_commands_print_what_the_documents_show(document: Path, title: str, tmp_
     write_files(document, tmp_path)
     for command, found in outputs(sections(document)[title], tmp_path):
         if command.output:
-            assert in_form(command.output) == in_form(found), command.line
+            assert in_form(command.output) == in_form(excerpt(found, command.output)), command.line
 
 
 def test_the_readme_is_short_and_shows_the_main_commands() -> None:
@@ -300,7 +323,7 @@ def renew(document: Path) -> None:
                 shown = "\n".join(command.output)
                 kept = "\n" * (len(shown) - len(shown.rstrip("\n")))
                 before = f"$ {command.line}\n{shown}"
-                now = "\n".join(found).strip("\n")
+                now = "\n".join(excerpt(found, command.output)).strip("\n")
                 head, _, text = text.partition(before)
                 renewed += f"{head}$ {command.line}\n{now}{kept}"
     document.write_text(renewed + text, "utf-8")
