@@ -1,4 +1,4 @@
-"""Generate the JSON Schemas, and the two reference pages from them.
+"""Generate the JSON Schemas, the two reference pages from them, and the page of the library.
 
     python docs/reference.py
 
@@ -12,7 +12,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from tclearn.scenarios.cli.groups import SCENARIO_GROUPS
 from tclearn.scenarios.scenario.load import json_schema as scenario_schema
+from tclearn.scenarios.scenario.shipped import SCENARIOS, entries
 from tclearn.scenarios.studies.schema import json_schema as study_schema
 
 Schema = dict[str, Any]
@@ -36,7 +38,23 @@ def generated() -> dict[Path, str]:
         ROOT / "scenarios/studies/study.schema.json": _json(study),
         ROOT / "docs/scenario-reference.md": _page("scenario", "scenarios.md", scenario, links),
         ROOT / "docs/study-reference.md": _page("study", "studies.md", study, links),
+        ROOT / "docs/library.md": _library(),
     }
+
+
+def _library() -> str:
+    """List the built-in scenarios by group."""
+    descriptions = {each.name: each.description for each in entries(SCENARIOS)}
+    lines = [
+        "# Built-in scenarios",
+        "",
+        "`tclearn run NAME` runs a scenario, and `tclearn show NAME` prints its file.",
+        "`tclearn list` prints this list and the built-in studies, which [results](results.md)",
+        "describes. `python docs/reference.py` generates this page.",
+    ]
+    for title, names in SCENARIO_GROUPS.items():
+        lines += ["", f"## {title}", "", *(f"- `{name}`: {descriptions[name]}" for name in names)]
+    return "\n".join(lines) + "\n"
 
 
 def _json(schema: Schema) -> str:
