@@ -1,85 +1,84 @@
-"""Ten mutants that were written after the searches, which were not tuned to them."""
+"""Ten unsafe mutants that were written after the searches, which were not tuned to them."""
 
 from tclearn.consensus.judging import JudgingNode
 from tclearn.consensus.protocols.majority import MajorityNode
-from tclearn.consensus.protocols.pbft.log import Log
+from tclearn.consensus.protocols.pbft import grounds, rules
 from tclearn.consensus.protocols.pbft.node import PbftNode
+from tclearn.consensus.protocols.scp import phases
 from tclearn.consensus.protocols.scp.balloting import Balloting
-from tclearn.consensus.protocols.scp.node import ScpNode
-from tclearn.consensus.protocols.scp.pledges import Pledge
 from tests.mutants.catalogue import mutant
 
 _MUTANTS = (
     mutant(
-        "pbft-mixes-views",
-        "the commits of a quorum are of one view",
+        "pbft-mixes-prepares",
+        "the prepares of a quorum are for one value",
+        (PbftNode._proven, "voters.get(key, 0)", "spoke.get(key[0], 0)"),
+    ),
+    mutant(
+        "pbft-any-claim",
+        "a backup accepts only the newest of the proven claims",
+        (rules.carries, " if forced is None or claim >= forced", ""),
+    ),
+    mutant(
+        "pbft-postdated-claim",
+        "a certificate proves a claim for its own view only",
         (
-            PbftNode._decide,
+            grounds.counted_changes,
+            "is_proven(claim)",
+            "any(is_proven((each, claim[1])) for each in range(claim[0] + 1))",
+        ),
+    ),
+    mutant(
+        "pbft-trusts-new-view",
+        "a new view that carries nothing needs a valid value",
+        (PbftNode._open_view, "if carried:", "if True:"),
+    ),
+    mutant(
+        "scp-adopts-heard-value",
+        "a node without a candidate takes no value from one statement",
+        (
+            Balloting._advance,
+            "self._accept_prepared(hint)",
+            "self.composite = self.composite or hint.value or None; self._accept_prepared(hint)",
+        ),
+    ),
+    mutant(
+        "scp-trusts-externalize",
+        "one EXTERNALIZE is no v-blocking set",
+        (
+            Balloting._accept_commit,
+            "return self.tally.accepts(",
+            "return hint.accepts_commit == (low, COUNTER_MAX) or self.tally.accepts(",
+        ),
+    ),
+    mutant(
+        "scp-restart-drops-commit",
+        "a restarted node keeps its vote to commit",
+        (phases.standing_of, "h, c, None if h is None else h.value", "h, None, None"),
+    ),
+    mutant(
+        "majority-implies-own-vote",
+        "a node counts itself only for the value that it voted for",
+        (
+            MajorityNode._count,
             "self._node, voters)",
-            (
-                "self._node, self._trust.members(n for k, v in log.commits.voters.items()"
-                " if k[1] == key[1] for n in self._trust.names(v)))"
-            ),
+            "self._node, voters | self._trust.bits[self._node])",
         ),
     ),
     mutant(
-        "pbft-keeps-first-certificate",
-        "a later certificate replaces an earlier one",
-        (Log.say, "max(self.prepared", "min(self.prepared"),
-    ),
-    mutant(
-        "pbft-trusts-names",
-        "a backup has seen every view change that a new view names",
+        "judging-one-deadline",
+        "one verdict of a missed deadline does not end the slot",
         (
-            PbftNode._open_view,
-            "if any(node not in counted for node in proposal.changes):",
-            (
-                "proposal = NewView(log.slot, view, value, (*counted.keys() & proposal.changes,))"
-                "\n        if not proposal.changes:"
-            ),
+            JudgingNode._newly_justified,
+            "self._suffice(slot, (NO_CANDIDATE, False))",
+            "slot.judges.get((NO_CANDIDATE, False))",
         ),
     ),
     mutant(
-        "pbft-restarts-in-view-0",
-        "a restarted replica resumes its view",
-        (PbftNode._recall, "max(log.view, statement.view)", "0"),
-    ),
-    mutant(
-        "scp-prepared-any-counter",
-        "accepting a ballot as prepared says nothing of higher ones",
-        (Pledge.prepared, " and ballot.counter <= accepted.counter", ""),
-    ),
-    mutant(
-        "scp-commit-any-range",
-        "a vote to commit covers only its counters",
-        (Pledge.commits, " and votes[0] <= low and high <= votes[1]", ""),
-    ),
-    mutant(
-        "scp-drops-p-prime",
-        "a replaced p is kept as p'",
-        (Balloting._set_prepared, "self.p_prime = self.p", "self.p_prime = None"),
-    ),
-    mutant(
-        "scp-takes-stale",
-        "an older statement does not replace a newer one",
-        (ScpNode._judge, "return newer, ()", "return True, ()"),
-    ),
-    mutant(
-        "majority-forgets-vote",
-        "a restarted node remembers its vote",
-        (MajorityNode._recall, "isinstance(statement, Vote)", "False"),
-    ),
-    mutant(
-        "judging-any-candidate",
-        "verdicts count for their own candidate only",
-        (
-            JudgingNode._suffice,
-            "slot.judges.get(judgement, 0)",
-            (
-                "self._trust.members(n for n, said in slot.verdicts.items()"
-                " if any(each.accept == judgement[1] for each in said))"
-            ),
-        ),
+        "judging-after-deadline",
+        "a proposal that arrives after the deadline gets no verdict",
+        (JudgingNode._receive_proposal, "accusation or self._node in slot.verdicts", "accusation"),
+        (JudgingNode._validated, " or self._node in slot.verdicts", ""),
     ),
 )
 

@@ -11,8 +11,8 @@ from tclearn.consensus.messages import Receive
 from tclearn.scenarios.agreement.properties import Property
 from tclearn.scenarios.exploration.schedules.attacker import prepare_testbed
 from tclearn.scenarios.exploration.schedules.execution import execute
-from tclearn.scenarios.exploration.schedules.guided import GuidedSearch
-from tclearn.scenarios.exploration.schedules.schedule import parse_schedule
+from tclearn.scenarios.exploration.schedules.guided import GuidedSearch, reversals_of
+from tclearn.scenarios.exploration.schedules.schedule import Schedule, parse_schedule
 from tclearn.scenarios.exploration.schedules.witness import minimised, trace
 from tclearn.scenarios.exploration.system import ExplorationError, system_of
 from tclearn.scenarios.scenario.load import parse
@@ -77,6 +77,28 @@ def test_a_stalled_run_stalls_only_the_broken_protocol():
         case = parse_schedule(str(attacked(testbed, 1, 200)[0].schedule()), 4)
         assert execute(testbed, case).violation.property is Property.TERMINATION
     assert execute(testbed, case).decisions
+
+
+FOUR_BALLOTS = (
+    "s1/xAAA/3j1,4j1,2l0.0,3l0.1,3l0.3,3l0.2,4l0.12,2h3.0.1,3h2.0.1,2h3.0.2,4h3.0.2,3h4.0.1,3l0.4,"
+    "4h3.0.3,2l1.2,3l1.2,2h3.1.0,3h2.1.1,2h3.1.1,2l1.1,4l1.11,4h3.1.1,3t,4t,3l2.25,3h4.2.0,4h3.2.1,"
+    "3l2.26,4l2.26,3t,4t,3l3.9,3h4.3.0,4h3.3.1,4l3.13,3l3.1,4t,4l4.41,2l4.27/heal"
+)
+"""The values take turns, and a vote to commit the first ballot is counted for the third."""
+
+
+def test_a_fault_that_needs_four_ballots_stalls_only_the_broken_protocol():
+    testbed, case = prepare_testbed(system("scp", 4)), parse_schedule(FOUR_BALLOTS, 4)
+    with MUTANTS["scp-commit-any-range"].applied():
+        assert execute(testbed, case).violation.property is Property.TERMINATION
+    assert execute(testbed, case).decisions
+
+
+def test_a_value_that_returns_after_its_rival_is_a_reversal():
+    testbed, case = prepare_testbed(system("scp", 4)), parse_schedule(FOUR_BALLOTS, 4)
+    runs = [execute(testbed, Schedule(case.setup, case.moves[:end])) for end in (29, None)]
+    two_ballots, four_ballots = (reversals_of(each.replicas.values()) for each in runs)
+    assert two_ballots == 0 < four_ballots
 
 
 def test_liars_forge_no_honest_signature():

@@ -57,6 +57,8 @@ class _Tactics:
     """Whether messages for other values are held back."""
     late: bool = False
     """Whether messages of rounds that the receiver has left are delivered."""
+    recalls: bool = False
+    """Whether old messages for the target value alone are delivered, whoever sent them."""
     early: bool = False
     """Whether the liars are one round ahead of the receiver."""
     shuffles: bool = False
@@ -118,7 +120,8 @@ class Episode:
     def _draw_tactics(self) -> _Tactics:
         targets, chance = self._draw_targets(), self._chance
         if self._focused:
-            return _Tactics(targets, late=self._odds(0.3), echoes=self._odds(0.7))
+            late, recalls, echoes = map(self._odds, (0.3, 0.3, 0.7))
+            return _Tactics(targets, late=late, recalls=recalls, echoes=echoes)
         return _Tactics(
             targets=targets,
             isolates=self._odds(0.5),
@@ -190,7 +193,8 @@ class Episode:
     def _deliveries(self, receiver: int) -> Iterator[Move]:
         tactics = self._tactics
         target = tactics.targets[receiver]
-        oldest = 0 if tactics.late else self._run.replicas[receiver].round
+        current = self._run.replicas[receiver].round
+        oldest = 0 if tactics.late else current
         for move, features in self._run.pending[receiver].items():
             held = (
                 move.round < oldest
@@ -198,7 +202,8 @@ class Episode:
                 or (tactics.censors and features.values and target not in features.values)
                 or self._odds(tactics.delay)
             )
-            if not held:
+            recalled = tactics.recalls and move.round < current and features.values == {target}
+            if recalled or not held:
                 yield move
 
     def _lies_to(self, receiver: int) -> Iterator[Move]:

@@ -6,8 +6,9 @@ episodes, and then heal the network. The same seed gives the same runs.
 """
 
 from collections import Counter
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
+from itertools import pairwise
 from random import Random
 from typing import Final
 
@@ -16,6 +17,7 @@ from ...scenario.streams import stream_seed
 from .attacker import Episode, draw_setup
 from .execution import Execution, Testbed
 from .features import Milestone
+from .replica import Replica
 from .schedule import Schedule
 from .witness import minimised_error
 
@@ -26,7 +28,8 @@ _FRESH: Final = 0.3
 _EPISODES: Final = 3
 """Episodes that a run adds."""
 _ROUND_KEPT_MAX: Final = 3
-"""States beyond this round are not continued: most faults show within a few rounds."""
+"""States beyond this round are not continued: most faults show within a few rounds.
+A state with reversals may go one round further."""
 _KEPT_MAX: Final = 50_000
 """The most schedules in the corpus."""
 
@@ -54,7 +57,7 @@ class Coverage:
 
 @dataclass(slots=True)
 class _Niche:
-    """The schedules that reach the same round, milestones and number of decisions."""
+    """The schedules that reach the same round, milestones, reversals and number of decisions."""
 
     weight: float
     schedules: list[Schedule] = field(default_factory=list)
@@ -117,12 +120,13 @@ class GuidedSearch:
         self._states.add((reached, decisions))
         self._transitions |= run.transitions
         top = max(each.round for each in replicas)
-        if top > _ROUND_KEPT_MAX or run.over or len(self._states) > _KEPT_MAX:
+        reversals = reversals_of(replicas)
+        if top > _ROUND_KEPT_MAX + bool(reversals) or run.over or len(self._states) > _KEPT_MAX:
             return
         milestones = frozenset(stage for _, stage in reached)
-        key = (top, len(decisions), None if run.setup.judged else milestones)
+        key = (top, len(decisions), reversals, None if run.setup.judged else milestones)
         if key not in self._niches:
-            self._niches[key] = _Niche(_promise(milestones, len(decisions)))
+            self._niches[key] = _Niche(_promise(milestones, len(decisions), reversals))
             self._corpus.setdefault(top, []).append(self._niches[key])
         self._niches[key].schedules.append(run.schedule())
 
@@ -148,8 +152,24 @@ def scaled_runs(runs: int, hospital_count: int, *, power: int) -> int:
     return max(1, int(runs * 4**power // max(4, hospital_count) ** power))
 
 
-def _promise(milestones: frozenset[Milestone], decided: int) -> int:
+def reversals_of(replicas: Iterable[Replica]) -> int:
+    """How often a stage returns to a value that a rival had replaced in an earlier round."""
+    gained = {
+        (after.round, *milestone)
+        for replica in replicas
+        for before, after in pairwise(replica.signed)
+        for milestone in after.milestones - before.milestones
+    }
+    chains: dict[str, list[tuple[int, bytes, int]]] = {}
+    for number, stage, value in sorted(gained):
+        earlier = chains.setdefault(stage, [])
+        rivals = (length for then, other, length in earlier if then < number and other != value)
+        earlier.append((number, value, 1 + max(rivals, default=0)))
+    return sum(max(2, *(length for _, _, length in each)) - 2 for each in chains.values())
+
+
+def _promise(milestones: frozenset[Milestone], decided: int, reversals: int) -> int:
     """A fork needs a second value that advances, and a decision that few hospitals know."""
     progress = sorted(Counter(value for _, value in milestones).values())
     rival = progress[-2] if len(progress) > 1 else 0
-    return (1 + rival) ** 2 * (4 if decided == 1 else 1)
+    return (1 + rival + 2 * reversals) ** 2 * (4 if decided == 1 else 1)
