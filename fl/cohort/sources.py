@@ -55,13 +55,15 @@ def read_table(path: Path, spec: TableSpec) -> "Table":
         DataError: See `read_described`.
     """
     from ..tables.delimited import read_delimited
-    from ..tables.parquet import read_parquet
-    from ..tables.workbook import read_workbook
 
     suffix = suffix_of(path)
     if suffix == ".parquet":
+        from ..tables.parquet import read_parquet
+
         return replace(read_parquet(path), decimal=spec.decimal)
     if suffix in WORKBOOK_SUFFIXES:
+        from ..tables.workbook import read_workbook
+
         return read_workbook(path, spec.label, spec.decimal)
     names = HEART_COLUMNS if suffix == HEART_SUFFIX else ()
     return read_delimited(path, spec.label, names, encoding=spec.encoding, decimal=spec.decimal)

@@ -16,11 +16,10 @@ from tclearn.installing import pip_install
 from ..text.parts import Output, Part, Table, Text, Verbatim, bad, good, unsure
 from .libraries import MODULES, failures
 
-_BUILDS: Final[Mapping[str, Sequence[str]]] = MappingProxyType(
-    {"torch": ("--index-url", "https://download.pytorch.org/whl/cpu")}
+_HINTS: Final[Mapping[str, str]] = MappingProxyType(
+    {"torch": 'on Linux without a GPU, add the --index-url for "CPU" from PyTorch\'s "Get Started" page'}
 )
-"""Where a package has the build that needs no GPU."""
-
+"""Advice for the installation of a package."""
 
 PARTS: Final[Mapping[str, str]] = MappingProxyType(
     {
@@ -69,19 +68,24 @@ def examine(*, load: bool = True) -> Output:
     parts: list[Part] = [f"Python {platform.python_version()} on {platform.machine()}", ""]
     parts.append(Table(("package", "version"), rows))
     if missing:
-        parts += ["", f"install what is missing: {pip_install(*missing)}"]
+        parts += ["", f"install what is missing: {pip_install(*missing)}", *_hints(missing)]
     for part, packages in optional.items():
         if not packages.keys() <= needed.keys():
             parts += ["", f"{part}, for {PARTS[part]}", _state(packages, broken, loaded=load)]
     for name, reason in broken.items():
-        again = pip_install("--force-reinstall", name, *_BUILDS.get(name, ()))
+        again = pip_install("--force-reinstall", name)
         parts += ["", f"{name} cannot be loaded: {reason}", f"install it again: {again}"]
+        parts += _hints([name])
     chosen = f"runs are signed by {signer}; channels use the ML-KEM of {ml_kem}"
     parts += ["", *_providers(signers), "", obstacle or chosen, ""]
     verdict = "ready" if load else "installed; only versions were read, loading was not tested"
     return Output(
         [*parts, good(verdict) if healthy else bad("not ready")], data, 0 if healthy else 2
     )
+
+
+def _hints(names: Sequence[str]) -> list[str]:
+    return [f"{name}: {_HINTS[name]}" for name in names if name in _HINTS]
 
 
 def _state(packages: Mapping[str, str | None], broken: Mapping[str, str], *, loaded: bool) -> Text:

@@ -6,6 +6,7 @@ library alone.
 
 import gc
 import json
+import os
 import subprocess
 import sys
 import traceback
@@ -125,4 +126,4 @@ def _load(names: Sequence[str]) -> None:
 if __name__ == "__main__":
     gc.disable()
     _load(sys.argv[1:])
-    gc.freeze()  # skips the collection at exit
+    os._exit(0)  # every line is flushed, and unloading the libraries takes long
