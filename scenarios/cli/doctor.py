@@ -17,7 +17,9 @@ from ..text.parts import Output, Part, Table, Text, Verbatim, bad, good, unsure
 from .libraries import MODULES, failures
 
 _HINTS: Final[Mapping[str, str]] = MappingProxyType(
-    {"torch": 'on Linux without a GPU, add the --index-url for "CPU" from PyTorch\'s "Get Started" page'}
+    {
+        "torch": 'on Linux without a GPU, add the --index-url for "CPU" from PyTorch\'s "Get Started" page'
+    }
 )
 """Advice for the installation of a package."""
 

@@ -5,17 +5,30 @@
 
 import atexit
 import gc
+import sys
 from typing import Final
 
 THRESHOLDS: Final = (100_000, 4, 2)
 """New objects before a young collection, and collections before one of the next generation."""
+NEW_MODULES_MIN: Final = 20
+"""Imports since the last collection that show that the new objects belong to libraries."""
 
 
 def collect_rarely() -> None:
     """Keep the collector from scanning the objects of imported libraries again and again.
 
     Libraries are imported when first needed, so there is no moment at which a disabled collector
-    could be enabled again. Freezing at exit skips the interpreter's final scans.
+    could be enabled again. Instead, objects are frozen if a collection falls among imports.
+    Freezing at exit skips the interpreter's final scans.
     """
+    module_count = len(sys.modules)
+
+    def freeze_imported(phase: str, _: dict[str, int]) -> None:
+        nonlocal module_count
+        if phase == "start" and len(sys.modules) >= module_count + NEW_MODULES_MIN:
+            gc.freeze()
+        module_count = len(sys.modules)
+
     gc.set_threshold(*THRESHOLDS)
+    gc.callbacks.append(freeze_imported)
     atexit.register(gc.freeze)

@@ -39,3 +39,27 @@ def test_the_quick_doctor_loads_no_library_and_says_so(tmp_path, monkeypatch):
     status, text, _ = called("doctor", "--quick")
     assert (status, "ready" in text, "loading was not tested" in text) == (0, False, True)
     assert one_object(called("doctor", "--quick", "--json")[1])["loaded"] is False
+
+
+def test_imported_objects_are_frozen_and_later_garbage_is_collected():
+    code = """
+import gc, weakref
+from tclearn.scenarios.system.collector import collect_rarely
+collect_rarely()
+import asyncio
+gc.collect()
+frozen = gc.get_freeze_count()
+cycle = lambda: None
+cycle.itself, alive = cycle, weakref.ref(cycle)
+del cycle
+gc.collect()
+print(frozen > 10_000, alive())
+"""
+    assert subprocess.check_output([sys.executable, "-c", code], text=True) == "True None\n"
+
+
+def test_doctor_points_to_the_page_of_pytorch_and_names_no_address(monkeypatch):
+    monkeypatch.setattr("tclearn.scenarios.cli.doctor.failures", lambda _: {"torch": "broken"})
+    status, text, _ = called("doctor")
+    advice = " ".join(text.partition("torch cannot be loaded")[2].partition("\n\n")[0].split())
+    assert (status, '"Get Started"' in advice, "://" in advice) == (2, True, False)
