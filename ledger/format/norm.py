@@ -225,6 +225,11 @@ def check_total(rule: NormRule, commitments: Sequence[bytes], total: bytes) -> "
     Raises:
         Violation: ``BAD_TOTAL``.
     """
+    return _opened_sum(rule, tuple(commitments), total).copy()
+
+
+@lru_cache(1)  # every hospital checks the same total
+def _opened_sum(rule: NormRule, commitments: tuple[bytes, ...], total: bytes) -> "Ints":
     from tclearn.crypto.norm_proof import check_sum, decode_payload
 
     params = params_of(rule)

@@ -16,12 +16,9 @@ from tclearn.installing import pip_install
 from ..text.parts import Output, Part, Table, Text, Verbatim, bad, good, unsure
 from .libraries import MODULES, failures
 
-_HINTS: Final[Mapping[str, str]] = MappingProxyType(
-    {
-        "torch": 'on Linux without a GPU, add the --index-url for "CPU" from PyTorch\'s "Get Started" page'
-    }
+_TORCH_HINT: Final = (
+    'for torch on Linux, add the --index-url for "CPU" from PyTorch\'s "Get Started" page'
 )
-"""Advice for the installation of a package."""
 
 PARTS: Final[Mapping[str, str]] = MappingProxyType(
     {
@@ -87,7 +84,7 @@ def examine(*, load: bool = True) -> Output:
 
 
 def _hints(names: Sequence[str]) -> list[str]:
-    return [f"{name}: {_HINTS[name]}" for name in names if name in _HINTS]
+    return [_TORCH_HINT] if "torch" in names else []
 
 
 def _state(packages: Mapping[str, str | None], broken: Mapping[str, str], *, loaded: bool) -> Text:

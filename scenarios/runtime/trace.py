@@ -8,6 +8,8 @@ import hashlib
 import json
 import os
 from collections.abc import Callable, Mapping
+from functools import lru_cache
+from itertools import starmap
 from pathlib import Path
 from types import TracebackType
 
@@ -58,8 +60,7 @@ class TraceWriter:
         Raises:
             StoreError: When the file cannot be written.
         """
-        line = json.dumps({"time_us": time_us, "event": event, "at": instance, **words}) + "\n"
-        data = line.encode()
+        data = json_line(time_us, event, instance, words)
         self._state.update(data)
         self.event_count += 1
         self.time_us = time_us
@@ -115,6 +116,17 @@ class TraceWriter:
         trace: TracebackType | None,
     ) -> None:
         self.close()
+
+
+def json_line(time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> bytes:
+    """The line that `json.dumps` writes for an event, joined from pieces that recur."""
+    pairs = b"".join(starmap(_pair, (("event", event), ("at", instance), *words.items())))
+    return b'{"time_us": %d%b}\n' % (time_us, pairs)
+
+
+@lru_cache(maxsize=4096, typed=True)
+def _pair(key: str, word: Word) -> bytes:
+    return f", {json.dumps(key)}: {json.dumps(word)}".encode()
 
 
 def words_of(statement: Statement) -> dict[str, Word]:
