@@ -6,19 +6,20 @@ import numpy as np
 import pyarrow as arrow
 import pyarrow.compute as compute
 
+from .buffers import mask_array, to_numpy
 from .gaps import NUMBER_CHARACTERS_MAX, MissingValues
 from .names import Codes, Names
-from .table import Column, Truths, is_text
+from .table import Column, Truths, filled, is_text
 
 
 def names_in(column: Column, gaps: MissingValues) -> Names:
     """Return the names in a column; an empty cell has none."""
-    coded = as_text(column).fill_null("").dictionary_encode()
+    coded = filled(as_text(column)).dictionary_encode()
     words = coded.dictionary.to_pylist()
     absent = [not word or word in gaps for word in words]
     places = np.cumsum(~np.array(absent, dtype=np.bool_)) - 1
     places[absent] = -1
-    codes = places[coded.indices.to_numpy(zero_copy_only=False)] if words else np.zeros(0)
+    codes = places[to_numpy(coded.indices, np.int32)] if words else np.zeros(0)
     return Names(
         codes.astype(np.int64),
         tuple(word for word, is_absent in zip(words, absent, strict=True) if not is_absent),
@@ -28,7 +29,7 @@ def names_in(column: Column, gaps: MissingValues) -> Names:
 
 def words_in(column: Column, rows: Truths) -> Mapping[str, int]:
     """Return how often each text stands in some rows."""
-    counted = as_text(column.filter(arrow.array(rows))).fill_null("").value_counts()
+    counted = filled(as_text(column.filter(mask_array(rows)))).value_counts()
     return {each["values"].as_py(): each["counts"].as_py() for each in counted}
 
 
@@ -40,7 +41,7 @@ def whole_numbers(column: Column) -> Codes | None:
         return None
     if found.null_count or not len(found):
         return None
-    numbers: Codes = found.to_numpy()
+    numbers: Codes = to_numpy(found, np.int64)
     return numbers if np.abs(numbers).max() < 10**NUMBER_CHARACTERS_MAX else None
 
 

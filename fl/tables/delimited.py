@@ -21,6 +21,7 @@ import pyarrow as arrow
 from pyarrow import csv as arrow_csv
 
 from ..errors import DataError
+from .buffers import text_array
 from .encodings import as_utf8
 from .files import read_bytes
 from .header import ROWS_ABOVE_MAX, Row, header_of, name_in, read_header
@@ -193,9 +194,9 @@ class _Body:
             lines.extend(row.line for row in block)
             self._check_length(len(lines))
             cells = [self._fitted(row, width) for row in block]
-            blocks.append([arrow.array(each, arrow.string()) for each in zip(*cells, strict=True)])
+            blocks.append([text_array(each) for each in zip(*cells, strict=True)])
         if not blocks:
-            return names, [arrow.array([], arrow.string())] * width, lines.__getitem__
+            return names, [text_array([])] * width, lines.__getitem__
         columns = [arrow.concat_arrays(each) for each in zip(*blocks, strict=True)]
         return names, columns, lines.__getitem__
 

@@ -10,14 +10,13 @@ from dataclasses import replace
 from typing import Final
 
 import numpy as np
-import pyarrow.compute as compute
 
 from ..errors import DataError
 from ..text import folded, shown
 from .cells import as_text, text_at, whole_numbers
 from .gaps import is_usual
 from .header import looks_like_number
-from .table import Column, Table, Truths, is_text, truths
+from .table import Column, Table, Truths, equals, is_text, truths
 
 _TOTALS: Final = re.compile(
     r"(grand |sub|column )?(totals?|sums?|means?|average|avg|median|std|sd|count|min|max|all"
@@ -108,7 +107,7 @@ def _rows_without_data(table: Table) -> Iterator[tuple[int, str]]:
         return
     named = next(filter(None, table.names), "")
     if is_text(first := table.cells(named)):
-        for again in np.flatnonzero(truths(compute.equal(first, named))).tolist():
+        for again in np.flatnonzero(equals(first, named)).tolist():
             if _cells(table, again) == list(table.names):
                 yield again, "the header again"
     if _begins_with_units(table):
@@ -147,7 +146,7 @@ def _is_numeric(column: Column) -> bool:
 
 
 def _repeats(column: Column, cell: str) -> bool:
-    return bool(truths(compute.equal(as_text(column), cell)).sum() > 1)
+    return bool(equals(as_text(column), cell).sum() > 1)
 
 
 def _cells(table: Table, row: int) -> list[str]:
@@ -156,4 +155,4 @@ def _cells(table: Table, row: int) -> list[str]:
 
 def _is_empty(column: Column) -> Truths:
     missing = truths(column.is_null())
-    return missing | truths(compute.equal(column, "")) if is_text(column) else missing
+    return missing | equals(column, "") if is_text(column) else missing

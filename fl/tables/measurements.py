@@ -11,6 +11,7 @@ import pyarrow.compute as compute
 
 from ..errors import DataError
 from ..text import shown
+from .buffers import mask_array, text_array, to_numpy
 from .dates import days_of, is_time, looks_like_date, orders_of
 from .gaps import MissingValues, is_usual
 from .numbers import Floats, Numbers, numbers_of
@@ -45,8 +46,10 @@ def measured(
     column = table.cells(name)
     if not is_text(column):
         return _typed(table, name, rule)
-    missing = truths(compute.is_in(column, arrow.array(list(rule.gaps.texts), arrow.string())))
-    cells = compute.if_else(arrow.array(missing), None, column) if missing.any() else column
+    missing = truths(compute.is_in(column, text_array(rule.gaps.texts)))
+    cells = column
+    if missing.any():
+        cells = compute.if_else(mask_array(missing), arrow.nulls(len(column), column.type), column)
     if rule.limits:
         cells = compute.replace_substring_regex(cells, _LIMIT, "")
     if rule.unit is not None:
@@ -83,7 +86,7 @@ def _typed(table: Table, name: str, rule: ColumnRule) -> Floats:
         )
     else:
         try:
-            values = compute.cast(column, arrow.float64()).to_numpy(zero_copy_only=False)
+            values = to_numpy(column, np.float64)
         except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError) as error:
             raise DataError(f"{table.path}, column {name!r}: {error}; drop the column") from None
     missing = np.isnan(values)
@@ -115,7 +118,7 @@ def _refuse(
     where = table.at(row, name)
     if is_usual(text):
         refuse_missing(where, text)
-    texts = [str(each) for each in column.filter(arrow.array(odd)).unique()[:1000].to_pylist()]
+    texts = [str(each) for each in column.filter(mask_array(odd)).unique()[:1000].to_pylist()]
     orders = orders_of([each for each in texts if not is_usual(each)])
     if rule.dates is not None:
         remedy = f"try data.columns.dates: {{{name}: {' or '.join(orders)}}}"
@@ -178,7 +181,7 @@ def are_measurements(texts: Collection[str]) -> bool:
 def typed_numbers(column: Column) -> Floats:
     """Return cells that have types as numbers, float64[n]; NaN where one holds none."""
     try:
-        values: Floats = compute.cast(column, arrow.float64()).to_numpy(zero_copy_only=False)
+        values: Floats = to_numpy(column, np.float64)
     except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError):
         return np.full(len(column), np.nan)
     return np.where(np.isfinite(values), values, np.nan)
@@ -224,7 +227,7 @@ def _check_held(table: Table, name: str, cells: Column, values: Floats) -> None:
     for row in np.flatnonzero(size > _FLOAT32_MAX)[:1].tolist():
         refuse(row, "is too large for a 32-bit float; rescale it")
     zeros = np.flatnonzero(size == 0)
-    digits = compute.match_substring_regex(cells.take(arrow.array(zeros)), "^[^eE]*[1-9]")
+    digits = compute.match_substring_regex(cells.filter(mask_array(size == 0)), "^[^eE]*[1-9]")
     for row in zeros[truths(digits)][:1].tolist():
         refuse(row, "is too small for a 64-bit float; rescale it")
     for row in np.flatnonzero(size >= 2**53).tolist():

@@ -15,6 +15,7 @@ import pyarrow as arrow
 import pyarrow.compute as compute
 
 from ..text import ascii_digits
+from .buffers import mask_array, to_numpy
 from .rules import Sign
 from .table import Column, Table, Truths, is_text, mapped, truths
 
@@ -88,8 +89,7 @@ def _uniform(column: Column, sign: Sign) -> Floats | None:
         return None
     if _any(compute.match_substring(column, sign)) and not _shows(column, sign):
         return None
-    values: Floats = found.to_numpy(zero_copy_only=False)
-    return values
+    return to_numpy(found, np.float64)
 
 
 def _mixed(column: Column, declared: Sign | None, elsewhere: Callable[[], Sign | None]) -> Numbers:
@@ -99,16 +99,16 @@ def _mixed(column: Column, declared: Sign | None, elsewhere: Callable[[], Sign |
     spaced = _matches(texts, _GROUPED_BY_SPACES)
     if spaced.any():
         joined = compute.replace_substring_regex(texts, "[ '\u2019]", "")
-        texts = compute.if_else(arrow.array(spaced), joined, texts)
+        texts = compute.if_else(mask_array(spaced), joined, texts)
     values = np.full(len(texts), np.nan)
     unclear = np.zeros(len(texts), dtype=np.bool_)
 
     def put(cells: Truths, decimal: str, thousands: str) -> None:
         if cells.any():
-            chosen = texts.filter(arrow.array(cells))
+            chosen = texts.filter(mask_array(cells))
             chosen = compute.replace_substring(chosen, thousands, "") if thousands else chosen
             chosen = compute.replace_substring(chosen, decimal, ".")
-            values[cells] = compute.cast(chosen, arrow.float64()).to_numpy(zero_copy_only=False)
+            values[cells] = to_numpy(chosen, np.float64)
 
     put(_matches(texts, _WHOLE), ".", "")
     for sign, other in _OTHER.items():

@@ -17,6 +17,7 @@ import pyarrow.compute as compute
 
 from ..errors import DataError
 from ..text import folded, formed, listed, unescaped_cell
+from .buffers import mask_array, scalar_for, text_array, to_numpy
 from .rules import Sign
 
 COLUMN_COUNT_MAX: Final = 10_000
@@ -92,7 +93,8 @@ class Table:
         """Return the table with some of its rows only."""
         if rows.all():
             return self
-        columns = tuple(each.filter(arrow.array(rows)) for each in self.columns)
+        mask = mask_array(rows)
+        columns = tuple(each.filter(mask) for each in self.columns)
         remarks = (*self.remarks, remark) if remark else self.remarks
         return replace(self, columns=columns, rows=self.rows[rows], remarks=remarks)
 
@@ -105,7 +107,7 @@ def is_text(column: Column) -> bool:
 
 def in_form(column: Column) -> Column:
     """Return a column of text normalised by `fl.text`; a null becomes an empty cell."""
-    column = column.fill_null("")
+    column = filled(column)
     is_ascii = truths(compute.string_is_ascii(column)).all()
     if is_ascii and not truths(compute.starts_with(column, "'")).any():
         return compute.ascii_trim_whitespace(column)
@@ -115,11 +117,20 @@ def in_form(column: Column) -> Column:
 def mapped(column: Column, change: Callable[[str], str]) -> Column:
     """Apply a function to a column of text, once for each distinct value."""
     coded = column.dictionary_encode()
-    words = arrow.array(map(change, coded.dictionary.to_pylist()), arrow.string())
+    words = text_array(map(change, coded.dictionary.to_pylist()))
     return words.take(coded.indices)
 
 
 def truths(column: Column) -> Truths:
     """Return a boolean column as an array; a null is false."""
-    found: Truths = column.fill_null(False).to_numpy(zero_copy_only=False)
-    return found
+    return to_numpy(column, np.bool_)
+
+
+def filled(column: Column) -> Column:
+    """Return a column of text with an empty cell for each null."""
+    return column.fill_null(scalar_for(column, "")) if column.null_count else column
+
+
+def equals(column: Column, text: str) -> Truths:
+    """Return which cells of a column of text are this text."""
+    return truths(compute.equal(column, scalar_for(column, text)))

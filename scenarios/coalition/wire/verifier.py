@@ -17,7 +17,7 @@ from tclearn.ledger.authority import attesting_key
 from tclearn.ledger.format.attestation import attestations, update_attestation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
-from tclearn.ledger.format.norm import NormRule, ProofFile, check_update_proof
+from tclearn.ledger.format.norm import NormRule, ProofFile, check_update_proof, decode_proof_file
 from tclearn.ledger.format.notice import Notice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.format.statement import check_reason, check_recordable
@@ -38,8 +38,6 @@ from .sum_messages import (
 )
 
 _REMEMBERED_MAX = 65_536
-_PROOFS_MAX = 128
-"""Proof files that are remembered, the newest ones: those of a round of 128 hospitals."""
 
 NO_PARENT = Digest(b"")
 """What authors of notices sign does not cover the block before."""
@@ -65,7 +63,7 @@ class Verifier:
         self._sound: dict[int, tuple[Signed[Statement], PublicKey, Digest]] = {}
         """What `check` passed, and by what: a broadcast is the same object at every receiver."""
         self._verified: set[tuple[PublicKey, Digest]] = set()
-        self._proven: dict[tuple[UpdateEntry, int, Digest, Digest, bytes], ProofFile] = {}
+        self._proven: set[tuple[UpdateEntry, int, Digest, Digest, Digest]] = set()
 
     def check(self, signed: Signed[Statement], members: Membership) -> None:
         """Check the signature of a statement, and that a ledger can hold it.
@@ -187,13 +185,13 @@ class Verifier:
         Raises:
             Violation: ``BAD_PROOF_FILE`` or ``BAD_PROOF``.
         """
-        key = (entry, slot, parent, base, content)
-        file = self._proven.get(key)
-        if file is None:
-            file = check_update_proof(rule, entry, slot, parent, base, content)
-            if len(self._proven) >= _PROOFS_MAX:
-                del self._proven[next(iter(self._proven))]
-            self._proven[key] = file
+        key = (entry, slot, parent, base, sha256(content))
+        if key in self._proven:
+            return decode_proof_file(content)
+        file = check_update_proof(rule, entry, slot, parent, base, content)
+        if len(self._proven) >= _REMEMBERED_MAX:
+            self._proven.clear()
+        self._proven.add(key)
         return file
 
     def check_fields(

@@ -1,0 +1,48 @@
+"""The conversions through buffers equal those of Arrow, and spare the import of pandas."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import numpy as np
+import pyarrow as arrow
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from tclearn.fl.tables.buffers import mask_array, text_array, to_numpy
+
+
+@given(st.lists(st.text()), st.lists(st.booleans()))
+def test_arrays_equal_those_of_arrow(texts: list[str], rows: list[bool]):
+    assert text_array(texts).equals(arrow.array(texts, arrow.string()))
+    assert mask_array(np.array(rows, np.bool_)).equals(arrow.array(rows, arrow.bool_()))
+
+
+@pytest.mark.parametrize(
+    ("dtype", "cells", "null"),
+    [(np.float64, st.floats(), np.nan), (np.bool_, st.booleans(), 0), (np.int64, st.just(-7), 0)],
+)
+@given(data=st.data())
+def test_slices_and_chunks_with_nulls_have_the_values_of_arrow(dtype, cells, null, data):
+    values = data.draw(st.lists(st.none() | cells, max_size=20))
+    start = data.draw(st.integers(0, len(values)))
+    column = arrow.array(values, arrow.from_numpy_dtype(dtype))
+    expected = np.array([null if each is None else each for each in values], dtype)
+    np.testing.assert_array_equal(to_numpy(column[start:], dtype), expected[start:], strict=True)
+    chunked = arrow.chunked_array([column[:start], column[start:]])
+    np.testing.assert_array_equal(to_numpy(chunked, dtype), expected, strict=True)
+
+
+def test_a_csv_file_is_read_without_pandas_and_openpyxl(tmp_path: Path):
+    rows = [f"Liège,{'NA' if row == 3 else row + 0.5},{row % 2}\n" for row in range(40)]
+    (tmp_path / "t.csv").write_text("".join(["site,age,outcome\n", *rows]), "utf-8")
+    code = """
+import sys
+from tclearn.fl.cohort.sources import from_csv
+from tclearn.fl.cohort.spec import TableSpec
+rows = len(from_csv(sys.argv[1], TableSpec("outcome", site="site", missing=("NA",))).labels)
+print(rows, {"pandas", "openpyxl"} & sys.modules.keys())
+"""
+    words = [sys.executable, "-c", code, tmp_path / "t.csv"]
+    assert subprocess.check_output(words, text=True) == "40 set()\n"
