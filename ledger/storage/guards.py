@@ -279,6 +279,16 @@ class SignState(Guard):
             self._raise_floor(slot)
             self._journal.shrink(self._count() + 1, self._records)
 
+    def compact(self) -> None:
+        """Drop the records of forgotten slots from the file, too.
+
+        Raises:
+            StoreError: When it could not be written.
+        """
+        self._journal.check_open()
+        with self._journal.changing():
+            self._journal.rewrite(self._records())
+
     def _raise_floor(self, slot: int) -> None:
         self._floor = slot
         self._signed = {key: each for key, each in self._signed.items() if key[0] >= slot}

@@ -14,10 +14,10 @@ from tclearn.ledger.audit.cosigned import read_notes
 from tclearn.ledger.audit.reference import reference_of
 from tclearn.ledger.audit.subject import replica_directories
 from tclearn.ledger.errors import LedgerError, StoreError, Violation
-from tclearn.ledger.format.checkpoint import Note
+from tclearn.ledger.format.checkpoint import NOTE_SIZE_MAX, Note, parse_note
 from tclearn.ledger.keyring import follow
-from tclearn.ledger.storage.durability import create_file
-from tclearn.ledger.storage.segments import read_records
+from tclearn.ledger.storage.durability import create_file, read_regular
+from tclearn.ledger.storage.segments import CHECKPOINT_FILE, read_records
 from tclearn.ledger.transparency.anchor import Anchor, AnchoredReplica, format_anchor
 
 from . import RUNS_FOLDER
@@ -46,7 +46,7 @@ def keep_anchor(run: Path, facts: Summary) -> Path | None:
 
     with suppress(LedgerError, OSError):
         chain_id = Digest(bytes.fromhex(facts.chain_id or ""))
-        content = format_anchor(Anchor(chain_id, tuple(_anchored(run, head_of))))
+        content = format_anchor(Anchor(chain_id, tuple(_anchored(run, head_of, _last_written))))
         for path in _places(run):
             with suppress(FileExistsError):
                 create_file(path, content)
@@ -71,7 +71,7 @@ def anchor_of(run: Path) -> Anchor:
     Raises:
         StoreError: When there is none, or it cannot be read.
     """
-    replicas = tuple(_anchored(run, _head_at))
+    replicas = tuple(_anchored(run, _head_at, _newest))
     if not replicas:
         raise StoreError(f"{run} has no checkpoint yet, so there is nothing to anchor")
     return Anchor(_head_at(reference_of(run).directory, 0), replicas)
@@ -84,14 +84,24 @@ def _head_at(directory: Path, height: int) -> Digest:
     raise StoreError(f"{directory} has no block at height {height}")
 
 
-def _anchored(run: Path, head_of: Callable[[Path, int], Digest]) -> Iterator[AnchoredReplica]:
+def _anchored(
+    run: Path, head_of: Callable[[Path, int], Digest], newest: Callable[[Path], Note | None]
+) -> Iterator[AnchoredReplica]:
     """The newest checkpoint of each replica that has one."""
     for directory in replica_directories(run):
-        note = _newest(directory)
+        note = newest(directory)
         if note is not None:
             head = note.checkpoint
             chain_head = head_of(directory, head.size - 1)
             yield AnchoredReplica(directory.name, head.size, head.root, chain_head, note)
+
+
+def _last_written(directory: Path) -> Note | None:
+    """The newest checkpoint of a replica that this process has just written."""
+    try:
+        return parse_note(read_regular(directory / CHECKPOINT_FILE, NOTE_SIZE_MAX))
+    except FileNotFoundError:
+        return None
 
 
 def _newest(directory: Path) -> Note | None:

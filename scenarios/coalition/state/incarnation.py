@@ -162,7 +162,7 @@ class Incarnation:
             self.learner.stand(self.replica.model, self.replica.best_score)
         self.apply_consent()
         self._follow_epoch()
-        self.signer.forget_before(block.core.height)
+        self.signer.forget_before(block.core.height, ended=self.replica.state.ended)
 
     def _keep_record_list(self, block: Block, before: ChainState) -> None:
         """Keep what opens this hospital's commitment in a block, in place of the last one."""

@@ -190,9 +190,11 @@ class Signer:
         except ConflictError:
             return None
 
-    def forget_before(self, slot: int) -> None:
-        """Drop what was said in slots that are on the ledger, and never sign there again."""
+    def forget_before(self, slot: int, *, ended: bool = False) -> None:
+        """Never sign again in earlier slots. If the ledger has `ended`, also shrink the file."""
         self._state.forget_before(slot)
+        if ended:
+            self._state.compact()
 
     def close(self) -> None:
         """Release the files."""

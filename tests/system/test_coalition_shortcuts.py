@@ -1,0 +1,69 @@
+"""What all hospitals of a run compute once equals what each would compute, also for forgeries."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from tclearn.fl.validate import Measured, Reason, measure
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.norm import check_total
+from tclearn.ledger.storage.guards import ConflictError, SignState
+from tclearn.scenarios.coalition.founding import found
+from tclearn.scenarios.runtime.trace import json_line
+from tclearn.scenarios.scenario.load import parse
+from tests.core.forge import committed, small_rule, sum_of
+from tests.system.test_coalition_run import QUICK, run
+
+WORDS = st.none() | st.booleans() | st.integers(0, 2) | st.text(max_size=3)
+
+
+@given(
+    st.integers(0, 2**63), st.text(), st.lists(st.dictionaries(st.text("xé", max_size=1), WORDS))
+)
+def test_a_trace_line_is_that_of_json(time_us, event, lines):
+    for words in (*lines, {"x": 1}, {"x": True}):
+        plain = json.dumps({"time_us": time_us, "event": event, "at": "h1", **words}) + "\n"
+        assert json_line(time_us, event, "h1", words) == plain.encode()
+
+
+def test_a_measured_model_passes_with_no_other_claim_and_on_no_other_set():
+    coalition = found(parse(QUICK, "quick.yaml"))
+    plan, file, claim = coalition.plan, coalition.first_model.file, coalition.first_model.claim
+    plain = measure(plan.model, file, claim, plan.thresholds.score, plan.global_set)
+    assert plan.on_g(file).global_ppm == plain.global_ppm
+    first = plan.measure(file, claim)
+    assert isinstance(first, Measured)
+    assert first.global_ppm == plain.global_ppm
+    assert plan.measure(file, claim) is first is plan.on_g(file)
+    inflated = replace(claim, global_score_ppm=claim.global_score_ppm + 1)
+    assert plan.measure(file, inflated).reason is Reason.GLOBAL_CLAIM
+    assert plan.measure(file[:-1] + b"\x01", claim).reason is Reason.FILE_DIGEST
+    flipped = replace(plan.global_set, labels=1 - plan.global_set.labels)
+    assert replace(plan, global_set=flipped).on_g(file).global_ppm != first.global_ppm
+
+
+def test_a_total_that_was_checked_opens_no_other_commitments():
+    rule = small_rule()
+    first, second, third = (committed(rule, node, 1) for node in ("h1", "h2", "h3"))
+    commitments, total = [first.commitment, second.commitment], sum_of([first, second])
+    expected = check_total(rule, commitments, total).tolist()
+    check_total(rule, commitments, total)[:] = 99
+    assert check_total(rule, commitments, total).tolist() == expected
+    for forged in ([first.commitment, third.commitment], total), (commitments, sum_of([first])):
+        with pytest.raises(Violation):
+            check_total(rule, *forged)
+
+
+def test_the_guard_of_an_ended_ledger_holds_the_last_slot_only(tmp_path: Path):
+    run(tmp_path)
+    path = tmp_path / "run" / "ledger" / "hospital-2" / "signstate"
+    size_bytes = path.stat().st_size
+    with SignState(path) as guard:  # opening drops what is of no more use
+        assert guard.said(guard.floor)
+        with pytest.raises(ConflictError):
+            guard.release(guard.floor - 1, "update", b"again", lambda: b"signature")
+    assert path.stat().st_size == size_bytes
