@@ -64,7 +64,8 @@ def play(scenario: Scenario, coalition: Coalition) -> Iterator[Round]:
     quorum = coalition.quorum_sets[POISONER].threshold
     roster = Roster(frozenset(coalition.nodes), quorum, len(learners) - quorum, coalition.chain_id)
     model, search, step, slot, accepted = coalition.first_model.file, Search(), 0, 2, True
-    for _ in range(scenario.rounds):
+    for number in range(1, scenario.rounds + 1):
+        batch.round_numbers.opened(slot, number)
         sent = {}
         for each in learners:
             each.follow(search.stage, step, model)

@@ -19,6 +19,7 @@ from ..runtime.host import Host
 from ..runtime.network import Links
 from ..scenario.streams import stream_seed
 from .hospital.member import Hospital
+from .learning.round_numbers import RoundNumbers
 from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
 from .state.shared import RunSegment
@@ -39,7 +40,9 @@ def links_after(links: Links, barrier: Barrier | None) -> Links:
     return replace(links, seed=stream_seed(links.seed, "barrier", barrier.height))
 
 
-def judge_again(hosts: Hosts, checker: InvariantChecker, recorder: Recorder) -> None:
+def judge_again(
+    hosts: Hosts, checker: InvariantChecker, recorder: Recorder, rounds: RoundNumbers
+) -> None:
     """Show the ledgers of a run that goes on to those who watch it, block by block.
 
     What a hospital said and no ledger holds is forgotten: lies that were not recorded, updates that
@@ -55,6 +58,7 @@ def judge_again(hosts: Hosts, checker: InvariantChecker, recorder: Recorder) -> 
         read = [(*each[:2], block) for each in replicas for block in islice(each[2], 1)]
         for instance, node, block in read:
             value, state = core_hash(block.core), states[instance]
+            rounds.opened(state.height + 1, state.round_count + 1)
             for signed in sealed_statements(block, value, authority(state, node)):
                 checker.said(signed.node, signed.statement)
                 if signed.node == instance and isinstance(signed.statement, Verdict):

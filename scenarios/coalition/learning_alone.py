@@ -37,6 +37,7 @@ from .hospital.judgement import REFUSALS_MAX, judge_end
 from .learning.candidates import model_candidate
 from .learning.learner import Learner
 from .learning.privacy import budget_findings, privacy_loss
+from .learning.round_numbers import RoundNumbers
 from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
 from .on_test import on_test
@@ -84,7 +85,8 @@ class _Run:
         genesis = coalition.genesis
         self.state: ChainState = chain.start(genesis, core_hash(genesis.core))
         self.model = coalition.first_model.file
-        batch = batch_training_of(scenario, coalition)
+        self._rounds = RoundNumbers()
+        batch = batch_training_of(scenario, coalition, self._rounds)
         self._learners: dict[NodeId, Learner] = {}
         self._liars: dict[NodeId, Interposer] = {}
         for node in scenario.hospitals:
@@ -113,6 +115,7 @@ class _Run:
 
     def step(self) -> None:
         """Decide one slot."""
+        self._rounds.opened(self.state.height + 1, self.state.round_count + 1)
         if (data := self._coalition.data) is not None:
             files = {**self._files, self.state.model: self.model}
             self._files = {each.model: files[each.model] for each in self.state.models}

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Protocol
 
@@ -33,7 +33,7 @@ from .conclusion import End, conclude
 from .founding import Coalition, batch_training_of, files_key
 from .hospital.member import Hospital
 from .learning.plan import TrainingPlan
-from .learning.poisoning import in_slots
+from .learning.round_numbers import RoundNumbers
 from .monitor.checker import InvariantChecker
 from .monitor.lost_rounds import Outages
 from .monitor.recorder import Recorder
@@ -82,9 +82,7 @@ def simulate(
     """
     if scenario.seals_files:
         directory.seal(files_key(scenario, coalition))
-    run = _Simulation(
-        in_slots(expanded(scenario)), coalition, directory, progress, follower, barrier
-    )
+    run = _Simulation(expanded(scenario), coalition, directory, progress, follower, barrier)
     hear = None if follower is None else follower.traced
     kept_bytes = None if barrier is None else barrier.trace_bytes
     with TraceWriter(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
@@ -108,10 +106,14 @@ class _Simulation:
     ) -> None:
         self._scenario, self._coalition, self._directory = scenario, coalition, directory
         self._follower = follower
-        self._plan = plan = _plan_of(scenario, coalition)
+        self._rounds = RoundNumbers()
+        self._verifier = Verifier(coalition.chain_id)
+        self._plan = plan = _plan_of(scenario, coalition, self._rounds)
         self._clock = Clock(0 if barrier is None else barrier.time_us)
         network = open_network(self._clock, links_after(plan.links, barrier))
-        self._meter = TrafficMeter(network, self._overhear, sealed=scenario.seals_messages)
+        self._meter = TrafficMeter(
+            network, self._rounds.of, self._overhear, sealed=scenario.seals_messages
+        )
         self._awaited = plan.awaited or frozenset(scenario.instances)
         every = scenario.ledger.barrier_every if plan.awaited else None
         self._segment = RunSegment.after(barrier, every)
@@ -157,8 +159,9 @@ class _Simulation:
             scenario=scenario,
             coalition=coalition,
             directory=self._directory,
-            batch=batch_training_of(scenario, coalition),
-            verifier=Verifier(coalition.chain_id),
+            batch=batch_training_of(scenario, coalition, self._rounds),
+            rounds=self._rounds,
+            verifier=self._verifier,
             observer=self._monitor,
             now=lambda: clock.now_us,
             hear=trace.add,
@@ -193,7 +196,7 @@ class _Simulation:
                 adversary.join(host)
             self._clock.call(0, adversary.start)
         if resumed:
-            judge_again(self._hosts, self._monitor.checker, self._monitor.recorder)
+            judge_again(self._hosts, self._monitor.checker, self._monitor.recorder, self._rounds)
         for host, _ in self._hosts:
             host.begin_again() if resumed else host.join()
 
@@ -218,6 +221,7 @@ class _Simulation:
         for host, _ in self._hosts:
             host.halt()
         self._clock.forget()
+        self._verifier.forget()
         barrier = Barrier(self._segment.until or 0, self._clock.now_us, trace.mark())
         self._directory.keep_barrier(barrier)
         self._meter.go_over(open_network(self._clock, links_after(self._plan.links, barrier)))
@@ -239,7 +243,7 @@ class _Simulation:
         return conclude(scenario, coalition, monitor, known, self._meter, trace, self._awaited, end)
 
 
-def _plan_of(scenario: Scenario, coalition: Coalition) -> RunPlan:
+def _plan_of(scenario: Scenario, coalition: Coalition, rounds: RoundNumbers) -> RunPlan:
     plan = plan_of(
         scenario.hospitals,
         scenario.instances,
@@ -251,7 +255,13 @@ def _plan_of(scenario: Scenario, coalition: Coalition) -> RunPlan:
     if plan.adversary is not None and scenario.ledger.barrier_every is not None:
         path = ("ledger", "barrier_every")
         raise MisfitError(path, "an adversary's state cannot be resumed; remove it")
-    return plan
+    configs = (
+        each
+        if each.interposer is None
+        else replace(each, interposer=replace(each.interposer, round_of=rounds.of))
+        for each in plan.configs
+    )
+    return replace(plan, configs=tuple(configs))
 
 
 @dataclass(frozen=True, slots=True)

@@ -83,7 +83,7 @@ def _measured(
 ) -> DrilledRecall:
     def is_poisoned(model: Ancestor) -> bool:
         return any(
-            each.active(model.trained_in) and not (each.stolen_key and node in model.rekeyed)
+            each.active(model.round) and not (each.stolen_key and node in model.rekeyed)
             for node in model.records
             for each in coalition.poisonings.get(node, ())
         )

@@ -22,8 +22,6 @@ class Ancestor:
 
     height: int
     """The height of its record."""
-    trained_in: int
-    """The slot of its updates; masked ones are collected in an earlier slot."""
     round: int
     """Its round of learning."""
     time_us: int
@@ -75,18 +73,14 @@ def rollbacks(replica: Path) -> Iterator[Rollback]:
         StoreError: The replica cannot be read, or breaks the rules of the chain.
     """
     lineage: list[Ancestor] = []
-    collected_at: int | None = None
     for step in walk(replica):
         if isinstance(step, Broken):
             raise StoreError(f"{replica}: {step.violation}; see tclearn audit")
         core, after = step.block.core, step.after
         match core.type, core.body:
-            case RecordType.COLLECTED, _:
-                collected_at = core.height
             case RecordType.ACCEPTED, ModelCandidate(updates=entries):
                 model = Ancestor(
                     height=core.height,
-                    trained_in=collected_at or core.height,
                     round=after.round_count,
                     time_us=core.time_us,
                     records={each.author: each.sample_count for each in entries},

@@ -59,8 +59,7 @@ class Broadcaster:
 
     def mute(self, slot: int) -> bool:
         """Whether the host is silent in this slot."""
-        silent_from = None if self._interposer is None else self._interposer.silent_from
-        return silent_from is not None and slot >= silent_from
+        return self._interposer is not None and self._interposer.is_silent(slot)
 
     def say(self, statement: Statement, supporting: Supporting, *, again: bool = False) -> None:
         """Send a recorded statement to every peer, once it is signed."""

@@ -158,6 +158,7 @@ class Hospital:
         mine, state, shared = self._mine, self.replica.state, self._shared
         number, peers = state.height + 1, self._config.peers
         self._current = None
+        shared.rounds.opened(number, state.round_count + 1)
         if self._is_finished:
             self._reachability.close()
             return Finished(number)

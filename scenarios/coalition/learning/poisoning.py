@@ -29,7 +29,6 @@ from ...scenario.faults import (
     Within,
 )
 from ...scenario.recalls import RecallSection, ReportedBackdoor
-from ...scenario.scenario import Scenario
 from .own_learning import attacks_of
 
 
@@ -63,38 +62,18 @@ class Poisoning:
             return stage is not SearchStage.IDLE
         return self.evades == "groups" and stage is SearchStage.GROUPS
 
-    def active(self, slot: int) -> bool:
-        """Whether it attacks in this round."""
-        return self.first_round <= slot and (self.last_round is None or slot <= self.last_round)
+    def active(self, number: int) -> bool:
+        """Whether it attacks in a round."""
+        return self.first_round <= number and (self.last_round is None or number <= self.last_round)
 
-    def attack_in(self, slot: int) -> Attack:
-        """What it does in a round in which it attacks."""
+    def attack_in(self, number: int) -> Attack:
+        """Its attack in a round in which it is active."""
         if not self.grows:
             return self.attack
-        return replace(self.attack, strength=self.attack.strength * (slot - self.first_round + 1))
+        return replace(self.attack, strength=self.attack.strength * (number - self.first_round + 1))
 
 
 _MILLION = 1_000_000
-
-
-def in_slots(scenario: Scenario) -> Scenario:
-    """Say of faults in which slots they happen: hidden updates take two, and new keys one."""
-    if not scenario.makes_keys:
-        return scenario
-    faults: list[Fault] = []
-    for fault in scenario.faults:
-        first, last = (getattr(fault, name, None) for name in ("from_round", "until_round"))
-        changes = {} if first is None else {"from_round": _first_slot(scenario, first)}
-        changes |= {} if last is None else {"until_round": _first_slot(scenario, last + 1) - 1}
-        faults.append(fault.model_copy(update=changes))
-    return scenario.model_copy(update={"faults": tuple(faults)})
-
-
-def _first_slot(scenario: Scenario, number: int) -> int:
-    """The first slot of a round, that for its keys included, if nothing else takes any."""
-    section, before = scenario.protection, number - 1
-    epochs = 0 if section is None else -(-before // section.rekey_every)
-    return before * (2 if scenario.hides_updates else 1) + epochs + 1
 
 
 def poisonings_of(

@@ -48,6 +48,9 @@ _AT_REST = "no events remain"
 _VOTED_ONCE = " (majority has no second vote, so a split vote is never resolved)"
 """What that protocol never promised: ADR 0003."""
 
+_FORGET_EVERY = 32
+"""Blocks between two clean-ups, which keep the memory of a long run flat."""
+
 _JUDGED = tuple(invariant for invariant in Invariant if invariant not in CONDITIONAL)
 """`scenarios.coalition.monitor.secrecy` judges the others."""
 
@@ -156,6 +159,11 @@ class InvariantChecker:
         self._check_containment(instance, block, time_us)
         self._check_chain(instance, block, time_us)
         self._check_validity(instance, block, time_us)
+        height = block.core.height
+        if height % _FORGET_EVERY == 0 and all(
+            each.height >= height for each in self._chains.values()
+        ):
+            self._forget_settled()
 
     def accused(self, instance: str, evidence: Evidence, time_us: int) -> Conviction | None:
         """Judge what a hospital takes for evidence; None where it proves nothing."""
@@ -332,10 +340,12 @@ class InvariantChecker:
         body = block.core.body
         if block.core.type is not RecordType.ACCEPTED or not isinstance(body, ModelCandidate):
             return
-        slot = self._trained_in(block.core.slot, body)
+        number = self._chains[instance].round_count + 1
         stage = self._chains[instance].search.stage
         for entry in body.updates:
-            attacks = [each for each in self._poisonings.get(entry.author, ()) if each.active(slot)]
+            attacks = [
+                each for each in self._poisonings.get(entry.author, ()) if each.active(number)
+            ]
             if attacks and entry.author in self._chains[instance].rekeyed:
                 attacks = [each for each in attacks if not each.stolen_key]
             if attacks and not any(each.pauses(stage) for each in attacks):
@@ -345,12 +355,24 @@ class InvariantChecker:
                 )
                 self._violate(Invariant.CONTAINMENT, reason, time_us)
 
-    def _trained_in(self, slot: int, candidate: ModelCandidate) -> int:
-        """The slot in which the updates of a candidate were handed in: hidden ones before it."""
-        if candidate.collection is None:
-            return slot
-        recorded = reversed(self._recorded.items())
-        return next((at for at, (value, *_) in recorded if value == candidate.collection), slot)
+    def _forget_settled(self) -> None:
+        """Drop the slots that all honest replicas have passed, unless a quarantine needs them."""
+        states = self._chains.values()
+        floor = min(each.height for each in states)
+        counted = (each for state in states for each in (state.rejections, state.left_out))
+        cited = {each.height for by_node in counted for kept in by_node.values() for each in kept}
+
+        def is_needed(slot: int) -> bool:
+            return slot > floor or slot in cited
+
+        self._externalized = {at: each for at, each in self._externalized.items() if at > floor}
+        self._judged = {each for each in self._judged if each[0] > floor}
+        self._voted = {each for each in self._voted if each[0] > floor}
+        self._recorded = {at: each for at, each in self._recorded.items() if is_needed(at)}
+        self._refused_by = {at: by for at, by in self._refused_by.items() if is_needed(at[0])}
+        self._refused_updates = {
+            at: by for at, by in self._refused_updates.items() if is_needed(at[0])
+        }
 
     def _violate(self, invariant: Invariant, reason: str, time_us: int) -> None:
         self._violations.setdefault(invariant, Finding(Status.VIOLATED, reason, time_us))

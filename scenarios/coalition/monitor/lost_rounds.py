@@ -30,14 +30,14 @@ class Outages:
     """When hospitals are down or cut off, according to a scenario."""
 
     faults: Sequence[Fault] = ()
-    """With their rounds given as slots."""
+    """Those of the scenario."""
     gst_us: int | None = None
     """Before this time the network promises nothing."""
 
-    def leave_quorum(self, sets: QuorumSets, slot: int, start_us: int, end_us: int) -> bool:
-        """Whether a quorum was certainly up and connected throughout a slot."""
+    def leave_quorum(self, sets: QuorumSets, number: int, start_us: int, end_us: int) -> bool:
+        """Whether a quorum was certainly up and connected throughout a slot of a round."""
         islands = {frozenset(sets)}
-        for fault in self._during(slot, start_us, end_us):
+        for fault in self._during(number, start_us, end_us):
             if isinstance(fault, Crash):
                 islands = {each - {fault.hospital} for each in islands}
             elif isinstance(fault, Partition):
@@ -47,7 +47,7 @@ class Outages:
             islands = {each for each in islands if greatest_quorum(each, sets)}
         return bool(islands) and start_us >= (self.gst_us or 0)
 
-    def _during(self, slot: int, start_us: int, end_us: int) -> Iterator[Fault]:
+    def _during(self, number: int, start_us: int, end_us: int) -> Iterator[Fault]:
         for fault in self.faults:
             match fault:
                 case (
@@ -57,7 +57,7 @@ class Outages:
                     if since <= end_us and (until is None or until > start_us):
                         yield fault
                 case Partition() | Firewall() | Delay():
-                    if Rounds(fault.from_round or 1, fault.until_round).cover(slot):
+                    if Rounds(fault.from_round or 1, fault.until_round).cover(number):
                         yield fault
                 case _:
                     pass
@@ -91,7 +91,7 @@ class LostRounds:
             self._streak = 0
             return
         self._lost += 1
-        span = core.slot, before.time_us, time_us
+        span = after.round_count, before.time_us, time_us
         judged = isinstance(core.body, ModelCandidate)
         if not judged and not self._outages.leave_quorum(before.members.quorum_sets, *span):
             self._excused += 1

@@ -19,11 +19,16 @@ class TrafficMeter:
     def __init__(
         self,
         network: Network,
+        round_of: Callable[[int], int],
         overhear: Callable[[str, tuple[str, ...], WireMessage], None] | None = None,
         *,
         sealed: bool = False,
     ) -> None:
-        """Wrap a network; `sealed` messages are longer by the overhead of encryption."""
+        """Wrap a network; `sealed` messages are longer by the overhead of encryption.
+
+        The network's faults apply by round, so it is given `round_of` the slot of each message.
+        """
+        self._round_of = round_of
         self._network = network
         self._receivers: dict[str, Callable[[str, Any], None]] = {}
         self._before: list[Mapping[tuple[str, str], Traffic]] = []
@@ -79,7 +84,8 @@ class TrafficMeter:
         if self._seal_bytes:
             self._sizes[sender, Purpose.SEAL] += self._seal_bytes * copies
         size_bytes += self._seal_bytes
-        self._network.broadcast(sender, receivers, message, size_bytes, slot)
+        number = None if slot is None else self._round_of(slot)
+        self._network.broadcast(sender, receivers, message, size_bytes, number)
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
         """What was sent so far, by sender and receiver."""

@@ -18,6 +18,7 @@ from ...runtime.trace import Hear
 from ...scenario.scenario import Scenario
 from ..founding import Coalition
 from ..learning.batch_training import BatchTraining
+from ..learning.round_numbers import RoundNumbers
 from ..learning.update_log import Origin
 from ..wire.verifier import Verifier
 
@@ -73,13 +74,15 @@ class Shared:
     """What all hospitals of a run share."""
 
     scenario: Scenario
-    """The scenario, with the rounds of its faults converted to slots."""
+    """The scenario, with its splits expanded."""
     coalition: Coalition
     """Data, keys and genesis block. A hospital reads only its own data and private keys."""
     directory: RunStore
     """Where each hospital keeps its files."""
     batch: BatchTraining
     """Trains the hospitals of a round side by side."""
+    rounds: RoundNumbers
+    """The round of each slot, by which faults begin and end."""
     verifier: Verifier
     """Checks signatures and proofs; what verified once is remembered for all."""
     observer: Observer

@@ -65,6 +65,11 @@ class Verifier:
         self._verified: set[tuple[PublicKey, Digest]] = set()
         self._proven: set[tuple[UpdateEntry, int, Digest, Digest, Digest]] = set()
 
+    def forget(self) -> None:
+        """Free the cache of verified signatures, when no message is under way."""
+        self._sound.clear()
+        self._verified.clear()
+
     def check(self, signed: Signed[Statement], members: Membership) -> None:
         """Check the signature of a statement, and that a ledger can hold it.
 

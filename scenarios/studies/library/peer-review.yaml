@@ -1,4 +1,4 @@
-# One hospital's scanner degrades, and from slot 5 on its images are below the quality threshold. With peer review
+# One hospital's scanner degrades, and from round 5 on its images are below the quality threshold. With peer review
 # the hospital is suspended after a few rounds; without it, the coalition keeps training on noise. The check on G
 # is the same in both.
 study: peer-review
