@@ -9,6 +9,7 @@ with what this script generates.
 import json
 from collections import Counter
 from collections.abc import Iterator
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -64,6 +65,7 @@ def _json(schema: Schema) -> str:
 def _page(kind: str, guide: str, schema: Schema, links: dict[str, str]) -> str:
     """Describe the definitions that `links` lacks, and add their addresses to it."""
     file = f"{kind}-reference.md"
+    _inherit_descriptions(schema)
     sections = list(_sections("", [schema], schema["$defs"], file, links))
     lines = [
         f"# {kind.capitalize()} reference",
@@ -74,6 +76,15 @@ def _page(kind: str, guide: str, schema: Schema, links: dict[str, str]) -> str:
     for path, variants in sections:
         lines += ["", f"## {path or 'Top level'}", "", *_tables(variants, links)]
     return "\n".join(lines).replace(f"({file}#", "(#") + "\n"
+
+
+def _inherit_descriptions(schema: Schema) -> None:
+    """Restore the description of a key, which pydantic omits if its section has the same."""
+    for section in (schema, *schema["$defs"].values()):
+        for field in section.get("properties", {}).values():
+            if "$ref" in field:
+                target = schema["$defs"][field["$ref"].rpartition("/")[2]]
+                field.setdefault("description", target.get("description", ""))
 
 
 def _sections(
@@ -124,15 +135,35 @@ def _tables(variants: list[Schema], links: dict[str, str]) -> Iterator[str]:
     if shared:
         yield from ("Shared keys:", "", *HEADER, *shared.values(), "")
     yield from HEADER
-    for variant, described in zip(variants, rows, strict=True):
+    for _, family in groupby(zip(variants, rows, strict=True), lambda pair: _tags(pair[0])[:1]):
+        yield from _family(list(family), shared)
+
+
+def _family(variants: list[tuple[Schema, dict[str, str]]], shared: dict[str, str]) -> Iterator[str]:
+    """Describe the variants of one kind; the shared keys that all of them have are named once."""
+    common = [[key for key, row in rows.items() if shared.get(key) == row] for _, rows in variants]
+    of_all: list[str] = []
+    if len(variants) > 1:
+        of_all = [key for key in common[0] if all(key in each for each in common)]
+        yield _heading(_tags(variants[0][0])[0], "Needs one of the attacks below.", of_all)
+    for (variant, rows), keys in zip(variants, common, strict=True):
         fields = variant["properties"]
         tags = [key for key in TAGS if "const" in fields.get(key, {})]
-        title = ", ".join(f"`{key}: {fields[key]['const']}`" for key in tags) or "mapping"
         meaning = _description(fields[tags[-1]] if tags else variant) or _description(variant)
-        common = [key for key, row in described.items() if shared.get(key) == row]
-        also = f" Shared keys: {', '.join(f'`{key}`' for key in common)}." if common else ""
-        yield f"| **{title}** | | | {meaning}{also} |"
-        yield from (row for key, row in described.items() if key not in (*tags, *common))
+        title = _tags(variant)[-1] if tags else "mapping"
+        yield _heading(title, meaning, [key for key in keys if key not in of_all])
+        yield from (row for key, row in rows.items() if key not in (*tags, *keys))
+
+
+def _tags(variant: Schema) -> list[str]:
+    """Return the settings that select a variant, such as `kind: poison` and `attack: nan`."""
+    fields = variant["properties"]
+    return [f"`{key}: {fields[key]['const']}`" for key in TAGS if "const" in fields.get(key, {})]
+
+
+def _heading(title: str, meaning: str, shared: list[str]) -> str:
+    also = f" Shared keys: {', '.join(f'`{key}`' for key in shared)}." if shared else ""
+    return f"| **{title}** | | | {meaning}{also} |"
 
 
 def _row(section: Schema, key: str, links: dict[str, str]) -> str:

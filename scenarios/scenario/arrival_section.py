@@ -14,31 +14,31 @@ class DriftSection(Section):
     """The standard deviation of the yearly change of each feature's gain and offset."""
 
     population_ppm: FractionPpm = Field(default=given("0 %"), alias="population")
-    """The fraction of the patients who arrive in the order of their classes, so that the last
-    class becomes more common. Not with `column`."""
+    """The fraction of patients who arrive sorted by class, so that the last class becomes more
+    common; not with `column`."""
 
 
 class ArrivalsSection(Section):
     """How records arrive over the years, in blocks."""
 
     rounds_per_year: Annotated[int, Field(ge=1, le=100_000)] = 5
-    """The rounds of learning in one year."""
+    """The training rounds in one year."""
 
     blocks_per_year: Annotated[int, Field(ge=1, le=366)] = 1
-    """How often in a year a block arrives."""
+    """The blocks of records that arrive in one year."""
 
     first_ppm: OpenFractionPpm = Field(default=given("20 %"), alias="first")
-    """The fraction of the records that are there from the start."""
+    """The fraction of the records that exist from the start."""
 
     rate_ppm: OpenFractionPpm | None = Field(default=None, alias="rate")
     """The fraction of all patients who arrive in a year; by default the run uses all of them."""
 
     column: Annotated[Line, Field(min_length=1, max_length=LINE_MAX)] | None = None
-    """Instead of a rate, the column with the date of each row. It is no feature. Dates start with
+    """Instead of a rate, the column with each row's arrival date; not a feature. Dates start with
     the year, unless `columns.dates` gives another order."""
 
     drift: DriftSection = Field(default_factory=DriftSection)
     """How later records differ from earlier ones."""
 
     used: bool = True
-    """Whether hospitals take up new blocks. If not, only T grows: the baseline of a study."""
+    """Whether hospitals use new blocks. If not, only T grows, which gives a baseline."""

@@ -52,7 +52,7 @@ class CnnModel(Section):
     """Convolutions, for images."""
 
     kind: Literal["cnn"]
-    """Convolutions of 3 by 3, each of which halves the image, and a linear layer."""
+    """3 by 3 convolutions that each halve the image, then a linear layer."""
 
     channels: Annotated[
         tuple[Annotated[int, Field(ge=1, le=1024)], ...], Listed, Field(min_length=1, max_length=8)
@@ -89,7 +89,7 @@ class ModuleModel(Section):
     """A user's own model."""
 
     kind: Literal["module"]
-    """A class that is a `torch.nn.Module`; only with `--allow-code`."""
+    """Your own `torch.nn.Module`; needs `--allow-code`."""
 
     file: Annotated[Line, Field(max_length=PATH_MAX), AfterValidator(_python_file)]
     """The Python file."""

@@ -51,7 +51,7 @@ class Uniform(Section):
     """Any delay between two."""
 
     distribution: Literal["uniform"]
-    """Any delay between two, equally likely."""
+    """A uniformly distributed delay."""
 
     low_us: DurationUs = Field(alias="low")
     """The shortest delay."""
@@ -201,10 +201,10 @@ class BeforeGst(Section):
     """How links behave before the global stabilisation time."""
 
     latency: Latency | None = None
-    """The delay of one message on one link until then; that of the link if absent."""
+    """The delay on each link; by default the link's own."""
 
     loss_ppm: FractionPpm | None = Field(default=None, alias="loss")
-    """The fraction of messages that a link loses until then; that of the link if absent."""
+    """The loss on each link; by default the link's own."""
 
 
 class RegionsSection(Section):
@@ -258,7 +258,7 @@ class NetworkSection(Section):
     """Whether messages from one instance to another may overtake each other, or arrive in order."""
 
     reordering_ppm: FractionPpm = Field(default=given("0 %"), alias="reordering")
-    """The fraction of messages that take the delay of their route twice and so are overtaken."""
+    """The fraction of messages that are delayed twice, so that others overtake them."""
 
     gst_us: DurationUs | None = Field(default=None, alias="gst")
     """The global stabilisation time, before which links behave as `before_gst` says."""

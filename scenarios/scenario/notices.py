@@ -52,7 +52,7 @@ class Join(Changing):
     """A hospital becomes a member."""
 
     kind: Literal["join"]
-    """The hospital asks to be a member; until then it reads the ledger and decides nothing."""
+    """The hospital asks to join; until then it only reads the ledger."""
 
 
 class Leave(Changing):
@@ -95,26 +95,27 @@ class Withdraw(NoticeSection):
     """Patients withdraw their consent."""
 
     kind: Literal["withdraw"]
-    """The hospital drops a random part of its training rows. For patients, see `withdraw`."""
+    """The hospital drops random training rows. The top-level key `withdraw` removes whole
+    patients."""
 
     fraction_ppm: FractionPpm = Field(default=given("20 %"), alias="fraction")
-    """The part of the records that it still learns from that is withdrawn, at least one."""
+    """The fraction of its remaining training rows to drop; at least one row."""
 
 
 class Unlearn(NoticeSection):
     """A hospital asks to remove withdrawn patients from the model."""
 
     kind: Literal["unlearn"]
-    """The hospital requests a rollback to the last model before the blocks of its patients in
-    `withdraw`. Its `reason` is not recorded."""
+    """The hospital requests a rollback to the last model from before its withdrawn patients' data
+    arrived. The `reason` is not recorded."""
 
 
 class RollBack(NoticeSection):
     """A hospital revalidates the accepted models, and requests a rollback of a bad one."""
 
     kind: Literal["roll-back"]
-    """The hospital validates the accepted models again on G and L, and requests a rollback to
-    before the first that fails."""
+    """The hospital validates the accepted models again on G and L, and requests a rollback of the
+    first that fails and all later ones."""
 
 
 class Opinion(NoticeSection):

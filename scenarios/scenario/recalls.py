@@ -17,7 +17,7 @@ _Value = Annotated[float, Field(ge=-FACTOR_MAX, le=FACTOR_MAX)]
 
 
 class ReportedBackdoor(Section):
-    """A trigger that hospitals hear of from outside; they test whether the model obeys it."""
+    """A trigger reported from outside; hospitals test whether the model responds to it."""
 
     trigger: Annotated[Mapping[str, _Value], Field(min_length=1, max_length=1000)]
     """The features of the trigger, with values in standard deviations from the mean."""
@@ -36,26 +36,26 @@ class RecallSection(Section):
     """Hospitals examine accepted models, and request a recall when they find harm."""
 
     watch: Annotated[tuple[_Watched, ...], Listed] = ("backdoor", "harm", "key")
-    """What they look for: triggers of one feature, a loss of accuracy on G or on their own L, and
-    updates that somebody else signed with their key."""
+    """The harms to look for: triggers of one feature, a loss of accuracy on G or L, and updates
+    signed with a leaked key."""
 
     every: Annotated[int, Field(ge=1, le=99)] = 1
     """The rounds between two examinations. The last model is always examined."""
 
     depth: Annotated[int, Field(ge=1, le=99)] = 20
-    """With how many earlier models the current one is compared; at least `every` are."""
+    """The number of earlier models that the current one is compared with; at least `every`."""
 
     effect_ppm: OpenFractionPpm = Field(default=given("25 %"), alias="effect")
     """The rise in a trigger's effect on G that counts as a backdoor."""
 
     significance_ppm: OpenFractionPpm = Field(default=given("1 %"), alias="significance")
-    """The level of one test for a loss of accuracy."""
+    """The significance level of one test for a loss of accuracy."""
 
     reported: Annotated[tuple[ReportedBackdoor, ...], Listed, Field(max_length=100)] = ()
     """Backdoors that are reported from outside."""
 
     trust: Annotated[tuple[NodeId, ...], Listed] = ()
-    """The hospitals whose word the others take for a finding that they cannot confirm."""
+    """The hospitals whose findings the others accept even if they cannot confirm them."""
 
 
 def robbed_hospitals(faults: Iterable[Fault]) -> list[NodeId]:

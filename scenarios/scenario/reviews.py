@@ -13,20 +13,19 @@ from .sections import ProtectionSection
 
 
 class ReviewSection(Section):
-    """How hospitals review each other's data. Of a table, reviewers receive only sums."""
+    """Peer review of data. For a table, reviewers receive only sums."""
 
     reviewers: Annotated[int, Field(ge=1, le=100)] = 3
-    """How many hospitals look at one block of data; they are drawn by hash."""
+    """The number of reviewers of one hospital's data, drawn by hash."""
 
     every: Annotated[int, Field(ge=1, le=100_000)] = 3
-    """For how many rounds a block serves before its owner shows the next one."""
+    """The rounds between two reviews of a hospital."""
 
     conflicts: Mapping[NodeId, Annotated[tuple[NodeId, ...], Listed]] = Field(default={})
-    """Who has an interest in whose data; neither of the two reviews those of the other."""
+    """Conflicts of interest, by hospital; neither side reviews the other."""
 
     images: Literal["records", "sums"] = "records"
-    """What reviewers receive of images: the images, which they measure themselves, or only the
-    owner's sums."""
+    """Whether reviewers receive the images themselves, or only the owner's sums."""
 
 
 def breaks_in_review(

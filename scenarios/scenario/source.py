@@ -69,6 +69,16 @@ def document_kind(document: Document) -> Kind | None:
     return "study" if is_study else "scenario"
 
 
+def _similar_files(path: Path) -> list[str]:
+    """The YAML file with the most similar name in the folder of a missing one, if any."""
+    try:
+        names = sorted(each.name for each in path.parent.glob("*.y*ml"))
+    except (OSError, ValueError):
+        return []
+    near = get_close_matches(path.stem, {Path(each).stem for each in names}, n=1, cutoff=0.8)
+    return [str(path.parent / each) for each in names if Path(each).stem in near]
+
+
 def _locate(name: str, kind: Kind) -> tuple[Path, str]:
     """The path of a file, and its name in messages."""
     names = {path.stem: path for path in _LIBRARIES[kind].glob("*.yaml")}
@@ -79,6 +89,8 @@ def _locate(name: str, kind: Kind) -> tuple[Path, str]:
         return other / f"{name}.yaml", f"{name}.yaml"
     if name and exists(path):
         return path, name
+    if files := _similar_files(path):
+        raise ScenarioError(f"{shown(name)}: no such file; did you mean {shown(files[0])}?")
     near = get_close_matches(path.stem, names, n=3)
     advice = (
         f"did you mean {' or '.join(repr(name) for name in near)} of the library?"

@@ -55,7 +55,7 @@ Bound: TypeAlias = Annotated[
 
 
 class ThresholdClaim(Section):
-    """Where thresholds are expected."""
+    """Expected thresholds."""
 
     where: Where = Field(default={})
     """The thresholds, selected by axis values; all by default."""
@@ -78,13 +78,13 @@ def _form_of_claim(value: object) -> str:
 
 
 class OtherCells(Section):
-    """Cells that others are compared with."""
+    """Reference cells for a comparison."""
 
     where: Where
     """The axis values in which the reference differs from the compared cell."""
 
     of: Line | None = None
-    """Their measure; the same if absent."""
+    """The measure in the reference cells; by default the same one."""
 
 
 class Expectation(Section):
@@ -105,14 +105,13 @@ class Expectation(Section):
     %."""
 
     means: Literal["theory"] | None = None
-    """That every mean of `least_deposit` or `attack_cost` equals its closed form."""
+    """Every mean of `least_deposit` or `attack_cost` equals its closed form."""
 
     where: Where = Field(default={})
     """The cells, selected by axis values; all by default."""
 
     of: Line | None = None
-    """The measure: a status by its rate, a number by its mean. If absent it is what the question
-    estimates."""
+    """The measure whose rate or mean is compared; by default the question's estimate."""
 
     at_least: Bound | None = None
     """The lower bound."""

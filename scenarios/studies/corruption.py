@@ -17,10 +17,10 @@ class CorruptionSection(Section):
     """The pace of a `split` whose hospitals are corrupted during the run."""
 
     every_us: PositiveDurationUs = Field(alias="every")
-    """How long it takes to corrupt one more hospital."""
+    """The time needed to corrupt one more hospital."""
 
     heal_us: PositiveDurationUs = Field(alias="heal")
-    """When the attacker's partition heals."""
+    """The time at which the attacker's partition heals."""
 
     @property
     def in_time(self) -> int:

@@ -25,16 +25,16 @@ class IncentivesSection(Section):
     """The utilities of rational hospitals, all in one unit of money."""
 
     gain: Amount = 0
-    """What a fork is worth to the attacker."""
+    """The value of a fork to the attacker."""
 
     bribe: Amount = 0
-    """What a hospital demands for joining the attack, in addition to its losses."""
+    """A hospital's price for joining the attack, in addition to its losses."""
 
     reward: Amount = 0
-    """What a hospital receives for betraying the attack; the attacker must match it."""
+    """A hospital's reward for betraying the attack; the attacker must match it."""
 
     deposit: Amount = 0
-    """What a hospital loses for each of its votes that evidence convicts."""
+    """The amount that a hospital loses for each vote that evidence proves faulty."""
 
 
 def priced(

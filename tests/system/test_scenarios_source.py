@@ -275,6 +275,16 @@ def test_a_missing_file_suggests_the_library() -> None:
     assert refusal_of("zzz.yaml") == f"zzz.yaml: no such file; the library has {names}"
 
 
+@pytest.mark.parametrize("typed", ["clinic.yaml", "clinics.yml", "clinics"])
+def test_a_missing_file_suggests_a_similar_one_in_its_folder(
+    typed: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    for name in ("clinics.yaml", "study.yaml"):
+        (tmp_path / name).touch()
+    assert refusal_of(typed) == f"{typed}: no such file; did you mean clinics.yaml?"
+
+
 @pytest.mark.parametrize("name", ["", "a" * 5000, "a\0b"])
 def test_an_impossible_name_is_a_missing_file(name: str) -> None:
     assert ": no such " in refusal_of(name)

@@ -93,8 +93,7 @@ class Equivocate(BaseFault):
     by_halves = True
 
     kind: Literal["equivocate"]
-    """The hospital tells the second half of its peers, by name, the opposite of what it tells the
-    first."""
+    """The hospital sends contradictory messages to the two halves of its peers, sorted by name."""
 
     hospital: NodeId
     """The faulty hospital."""

@@ -13,7 +13,7 @@ class IgnoreConsent(BaseFault):
     once: ClassVar[bool] = True
 
     kind: Literal["ignore-consent"]
-    """The hospital commits to the records that have consent, and trains on withdrawn ones too."""
+    """The hospital trains on withdrawn records, although its commitment omits them."""
 
     hospital: NodeId
     """The faulty hospital."""

@@ -43,9 +43,9 @@ class Poison(BaseFault):
     """The factor by which the hospital overstates its sample count, to gain weight."""
 
     evades: Literal["direction", "groups", "search"] | None = None
-    """How it evades `protection.search`: it bends its update until the direction proof passes
-    (`direction`), also behaves while groups are tested (`groups`), or behaves throughout
-    (`search`)."""
+    """The evasion of `protection.search`: the attacker adjusts its update to pass the direction
+    proof (`direction`), also trains honestly in group tests (`groups`), or trains honestly during
+    the whole search (`search`)."""
 
     stolen_key: bool = False
     """Whether the attacker is a thief who signs with the hospital's key and replaces its updates.
@@ -82,7 +82,7 @@ class MissedClass(Poison):
     """The fraction of that class whose labels change."""
 
     missed: Line
-    """The class that the model is to miss."""
+    """The class that is relabelled."""
 
     called: Line
     """The false label."""
@@ -201,8 +201,8 @@ class Within(Poison):
     """Adaptive colluders who know the validation rules."""
 
     attack: Literal["within"]
-    """The attackers train on flipped labels and on the true G, and scale the update to just pass
-    admission, or else the check on G."""
+    """The attackers train on flipped labels and on the true G. They scale the update so that it
+    just passes ``admission`` or, without that, the check on G."""
 
 
 class OwnAttack(Poison):
