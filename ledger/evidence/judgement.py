@@ -5,7 +5,7 @@ before the slot, and no trust in the sender. Evidence shows something that a cor
 does, such as signing contradictory statements (`consensus.proofs.forensics`) or an update with an
 invalid proof. It cannot show an omission.
 
-Source: docs/ledger-format.md, fork rule; `consensus.proofs.certificate` for what a certificate is.
+Source: docs/ledger-format.md, evidence; `consensus.proofs.certificate` for what a certificate is.
 """
 
 from collections.abc import Mapping, Sequence

@@ -31,7 +31,7 @@ GUIDES = sorted((ROOT / "docs" / "guides").glob("*.md"))
 SHOWN = (
     README,
     *GUIDES,
-    *(ROOT / "docs" / f"{name}.md" for name in ("own-code", "vault")),
+    *(ROOT / "docs" / f"{name}.md" for name in ("own-code", "quorums", "vault")),
 )
 """The documents whose commands are run."""
 DOCUMENTS = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
