@@ -9,7 +9,7 @@ seed: 42
 scenario:
   rounds: 15
   hospitals: 5
-  data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
+  data: {source: centred-lesions, redraw: true}    # reviews measure noise, which dominates all images of low-dose
   model: {kind: logistic}
   training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}
   signature: Ed25519
