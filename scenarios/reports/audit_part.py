@@ -28,7 +28,9 @@ def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
     head, *rows = coverage(report)
     charges = tuple((said, Span(check, code=True)) for said, check in convicted(report, place))
     if charges:
-        yield Table(("hospital and rule", "evidence"), charges, key="convicted", title="Convicted")
+        yield Table(
+            ("hospital and rule", "evidence"), charges, key="convicted", title="Proven faulty"
+        )
     findings = tuple((each,) for each in found(report, place))
     if findings:
         yield Table(("",), findings, key="findings", title="Findings")

@@ -184,7 +184,7 @@ def _sections(report: AuditReport, place: Place) -> Iterator[tuple[str, Sequence
     faulty: list[Part] = []
     for sentence, command in convicted(report, place):
         faulty += [sentence, Span(command, code=True)]
-    yield "Convicted", faulty or ["The audited files prove no hospital faulty."]
+    yield "Proven faulty", faulty or ["The audited files prove no hospital faulty."]
     levels = "; ".join(words for level, words in _LEVELS.items() if level <= report.level)
     head, *rows = coverage(report)
     parts: list[Part] = [*checked(report), *ignored_files(report), Table(head, rows)]

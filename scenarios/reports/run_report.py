@@ -247,7 +247,7 @@ def _invariants(run: RunResult) -> Part:
 def _run_facts(run: RunResult, charged: Sequence[ProvenFault]) -> Iterator[tuple[str, str]]:
     facts = run.facts
     names = dict.fromkeys(str(each.node) for each in charged)
-    yield "convicted", ", ".join(names) or "nobody"
+    yield "proven faulty", ", ".join(names) or "nobody"
     if facts.quarantined_honest:
         yield "quarantined without evidence", ", ".join(facts.quarantined_honest)
     yield from measurements(facts)

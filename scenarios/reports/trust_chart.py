@@ -70,7 +70,7 @@ def trust_chart(
         words, role, symbol = _KINDS[kind]
         notes = [f"trusts {_words(quorum_sets[hospital])}"]
         notes += [f"{_KINDS[name][0]}" for name, nodes in sets.items() if hospital in nodes]
-        notes += [f"convicted: {convicted[hospital]}"] if hospital in convicted else []
+        notes += [f"proven faulty: {convicted[hospital]}"] if hospital in convicted else []
         notes += [f"quarantined: {quarantined[hospital]}"] if hospital in quarantined else []
         notes += [f"the audit: {each.code}" for each in charged if each.node == hospital]
         points.append(GraphNode(hospital, x, y, words, role, symbol, "\n".join(notes)))

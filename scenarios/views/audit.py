@@ -66,7 +66,7 @@ def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
         yield bad("finding"), f" {sentence}"
     yield from ignored_files(report)
     if charged := tuple(convicted(report, place)):
-        yield from ("", "convicted:")
+        yield from ("", "proven faulty:")
     for sentence, command in charged:
         yield from (f"  - {sentence}", f"    {command}")
     if report.not_ruled_out:

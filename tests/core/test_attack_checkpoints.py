@@ -226,7 +226,7 @@ def test_every_record_is_proven_with_its_seal(
         found = proven(scene, blocks, height, capsys)
         assert (found["verdict"], found["height"]) == ("proven", height)
         assert found["signatures"] == signature_count(block) > 0
-        assert "records before it" in found["not_checked"]
+        assert "blocks before it" in found["not_checked"]
 
 
 JUNK = bytes(64)

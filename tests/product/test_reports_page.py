@@ -146,7 +146,7 @@ def test_the_first_screen_tells_the_story_the_verdict_and_the_convicted(page: Op
     header = page.page.locator("header")
     assert "hospital-3 poisoned round 3; it was refused by 4 of 4." in header.inner_text()
     assert header.locator(".verdict strong").inner_text() == "Audit: VALID · As expected"
-    assert "convicted\nnobody" in header.inner_text()
+    assert "proven faulty\nnobody" in header.inner_text()
     assert header.bounding_box()["height"] < 720  # type: ignore[index]  # it has a box
 
 

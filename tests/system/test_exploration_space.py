@@ -140,7 +140,7 @@ def test_an_id_is_read_as_the_case_it_names(case: Case) -> None:
         ("l1/t0/AAA/01", "expected 3 sides in partition 1, found 2"),
         ("l1/t0/AAA/100", "expected the same case as l1/t0/AAA/011"),
         ("l1/t0/AAA/x0/010", "expected partitions of 1 to 99 rounds, found 0 to 0"),
-        ("l1/t0/AAA/" + "/".join(["010"] * 17), "expected at most 16 cuts, found 17"),
+        ("l1/t0/AAA/" + "/".join(["010"] * 17), "expected at most 16 partitions, found 17"),
         ("l1/t1/AAAA/m0.2.0.0", "expected a mutation by a twin, found instance 2"),
         ("l1/t1/AAAA/m0.1.9.0", "expected a receiver up to 4, found 9"),
     ],
