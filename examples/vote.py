@@ -17,7 +17,7 @@ class Protocol:
             case Justified(value=value) if self.me.name not in self.votes:
                 vote = Message(self.slot, "commit", 0, value)
                 return say(vote) + self.count(self.me.name, vote)
-            case Receive(sender=sender, statement=vote):
+            case Receive(sender=sender, statement=Message(phase="commit", round=0) as vote):
                 return self.count(sender, vote)
             case Recall(statements=mine):  # what was signed before a crash
                 for vote in mine:
