@@ -5,6 +5,8 @@ trailing space. Text is normalised before it is compared. Paths, cryptographic k
 digested bytes are never normalised.
 """
 
+import csv
+import io
 import re
 import unicodedata
 from collections.abc import Iterable, Sequence
@@ -50,6 +52,14 @@ def spreadsheet_cell(value: object) -> object:
     if isinstance(value, str) and _FORMULA.match(value) and not _SIGNED_NUMBER.fullmatch(value):
         return f"'{value}"
     return value
+
+
+def csv_text(rows: Iterable[Iterable[object]], separator: str = ",") -> str:
+    """Return rows as CSV that is safe to open in a spreadsheet."""
+    stream = io.StringIO()
+    writer = csv.writer(stream, delimiter=separator, lineterminator="\n")
+    writer.writerows(map(spreadsheet_cell, row) for row in rows)
+    return stream.getvalue()
 
 
 def unescaped_cell(text: str) -> str:

@@ -2,7 +2,7 @@
 
 from contextlib import suppress
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 
@@ -75,3 +75,9 @@ GenesisOption = Annotated[Path, typer.Option(help="The first segment of a replic
 def with_seed(overrides: list[str] | None, seed: str | None) -> list[str]:
     """Return the values of ``--set`` and ``--seed`` as one list."""
     return [*(overrides or ()), *(() if seed is None else (f"seed={seed}",))]
+
+
+DecimalOption = Annotated[
+    Literal[".", ","] | None,
+    typer.Option(metavar="SIGN", help="The decimal separator, if the table is ambiguous."),
+]

@@ -1,6 +1,5 @@
 """Data files for watermarks and seals: images in an `.npz` file, or the cells of a table."""
 
-import csv
 import io
 import math
 import re
@@ -27,7 +26,7 @@ from tclearn.fl.tables.numbers import Numbers, numbers_of, sign_shown
 from tclearn.fl.tables.rules import Sign
 from tclearn.fl.tables.suffixes import ARRAYS_SUFFIX, TEXT_SUFFIXES, suffix_of
 from tclearn.fl.tables.table import Table, is_text
-from tclearn.fl.text import formed, spreadsheet_cell
+from tclearn.fl.text import csv_text, formed
 
 from .errors import MarkError
 
@@ -209,7 +208,7 @@ def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
 
 def _written(cells: NumericTable, marked: NDArray[np.float64], kept: Collection[str]) -> Marked:
     """Write a table with its watermarked numbers; all other cells are unchanged."""
-    table, stream = cells.table, io.StringIO()
+    table = cells.table
     changed = (marked != cells.values) & np.isfinite(marked)
     changed[:, [name in kept for name in table.names]] = False
     if not changed.any():
@@ -221,11 +220,9 @@ def _written(cells: NumericTable, marked: NDArray[np.float64], kept: Collection[
             text = f"{marked[row, index]:.{cells.digits[index]}f}"
             texts[row] = text.replace(".", cells.signs[index])
         columns.append(texts)
-    writer = csv.writer(stream, delimiter=table.separator, lineterminator="\n")
     rows = (table.names, *zip(*columns, strict=True))
-    writer.writerows(map(spreadsheet_cell, row) for row in rows)
     with table.path.open("rb") as file:  # Excel needs the byte-order mark to recognise Unicode
         has_bom = file.read(3).startswith((BOM_UTF8, BOM_UTF16_LE, BOM_UTF16_BE))
-    content = stream.getvalue().encode("utf-8-sig" if has_bom else "utf-8")
+    content = csv_text(rows, table.separator).encode("utf-8-sig" if has_bom else "utf-8")
     counts = zip(table.names, changed.sum(axis=0).tolist(), strict=True)
     return Marked(content, {name: count for name, count in counts if count})

@@ -22,6 +22,8 @@ from ..runs.errors import ReportError
 
 MESSAGES_SIZE_MAX: Final = 2**20
 """The most bytes of messages in a page, in base64."""
+ORDINARY_MAX: Final = 30
+"""The most slots in a page that are neither special nor requested."""
 HELD_MAX: Final = 1_000_000
 """The most trace lines in memory. At half of this limit no more ordinary slots are started, and at
 the limit only requested ones.
@@ -189,6 +191,9 @@ class _Wanted:
         if slot in self.seen:
             return False
         self.seen.add(slot)
+        ordinary = slot not in self._special and slot not in self._asked
+        if ordinary and len(self._begun.difference(self._special, self._asked)) >= ORDINARY_MAX:
+            return False
         most = HELD_MAX if slot in self._special else HELD_MAX // 2
         if slot not in self._asked and self.held >= most:
             return False

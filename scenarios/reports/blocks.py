@@ -16,8 +16,8 @@ from tclearn.ledger.storage.segments import read_records
 from ..text.parts import Role, Span, Table, Text
 from ..text.words import plural, seconds, size
 
-ROWS_MAX: Final = 1000
-"""The most blocks that a page lists: the newest."""
+ROWS_MAX: Final = 100
+"""A page lists the newest blocks, and at most as many older ones that are no accepted models."""
 
 _ROLES: Final[dict[RecordType, Role]] = {
     RecordType.ACCEPTED: "accepted",
@@ -88,7 +88,9 @@ def excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, s
 
 def blocks_table(replica: ReplicaBlocks) -> Table:
     """List the newest blocks."""
-    shown = replica.blocks[-ROWS_MAX:]
+    older = replica.blocks[:-ROWS_MAX]
+    notable = [each for each in older if each.block.core.type is not RecordType.ACCEPTED]
+    shown = (*notable[-ROWS_MAX:], *replica.blocks[-ROWS_MAX:])
     left_out = len(replica.blocks) - len(shown)
     about = f"The replica of {replica.name}."
     if left_out:

@@ -1,22 +1,25 @@
 """Charts of a run's tables: learning, validation and costs."""
 
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Literal
 
+from ..runs.recalls import restored_heights
 from ..runs.results import RunResult
 from ..text.parts import Role
 from ..text.words import duration, percent, plural, size
-from .chart import Band, BarChart, Bars, ChartAxis, HeatMap, Line, LineChart
+from .chart import Band, BarChart, Bars, ChartAxis, HeatMap, Line, LineChart, Look
 from .page_parts import Part
 from .palette import series
 from .setup_part import bands
+from .thinning import PLACES_MAX, POINTS_MAX, grouped, heights_of
 
 if TYPE_CHECKING:
     import pandas as pd
 
 _MILLION = 1_000_000
+_ROLLBACK = "roll-back"
 _TYPES: dict[str, tuple[str, Role]] = {
     "accepted": ("accepted", "accepted"),
     "rejected": ("rejected", "rejected"),
@@ -38,9 +41,12 @@ def learning_charts(run: RunResult) -> Iterator[Part]:
 
 
 def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
-    lines = [_current_scores(run, rounds)]
+    current = _current_scores(run)
+    lines = [current]
     for kind, (name, role) in _TYPES.items():
         chosen = rounds[(rounds["type"] == kind) & rounds["global_score"].notna()]
+        if kind == "accepted" and len(chosen) > POINTS_MAX:
+            continue  # the line shows them
         lines.append(
             Line(
                 f"candidate {name}",
@@ -57,6 +63,7 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
                 ),
             )
         )
+    lines.append(_rollbacks(run, current))
     return LineChart(
         "accuracy",
         "Score of each candidate on G",
@@ -68,17 +75,27 @@ def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -
     )
 
 
-def _current_scores(run: RunResult, rounds: "pd.DataFrame") -> Line:
-    """The score of the current model after each round, starting with the initial model."""
-    score = run.facts.global_score
-    now = None if score is None else score.first
-    x, y = [0], [None if now is None else now / _MILLION]
-    for row in _rows(rounds):
+def _current_scores(run: RunResult) -> Line:
+    """The score of the current model after each round and rollback, from the initial model on."""
+    score, rounds = run.facts.global_score, run.rounds
+    restored = restored_heights(run.path) if (rounds["type"] == _ROLLBACK).any() else {}
+    now = None if score is None or score.first is None else score.first / _MILLION
+    scores = {0: now}
+    for row in _rows(rounds[rounds["type"].isin([*_TYPES, _ROLLBACK])]):
         if row.type == "accepted":
-            now = int(row.global_score)
-        x.append(int(row.height))
-        y.append(None if now is None else now / _MILLION)
-    return Line("current model", tuple(x), tuple(y), "global", "steps")
+            now = int(row.global_score) / _MILLION
+        elif row.type == _ROLLBACK:
+            now = scores.get(restored[row.height]) if row.height in restored else None
+        scores[int(row.height)] = now
+    return Line("current model", tuple(scores), tuple(scores.values()), "global", "steps")
+
+
+def _rollbacks(run: RunResult, current: Line) -> Line:
+    heights = tuple(map(int, run.rounds[run.rounds["type"] == _ROLLBACK]["height"]))
+    scores = dict(zip(current.x, current.y, strict=True))
+    notes = tuple(f"height {each}: an earlier model is restored" for each in heights)
+    places = tuple(scores[each] for each in heights)
+    return Line("rollback", heights, places, "local", "points", "diamond", notes=notes, size=2)
 
 
 def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
@@ -86,13 +103,14 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
     for kind, (name, role) in _TYPES.items():
         chosen = rounds[(rounds["type"] == kind) & rounds["global_loss"].notna()]
         losses = [float(each) for each in chosen["global_loss"]]
+        joined: Look = "line" if len(chosen) > POINTS_MAX else "line+points"
         lines.append(
             Line(
                 f"candidate {name}",
                 tuple(int(each) for each in chosen["height"]),
                 tuple(each if 0 < each < math.inf else None for each in losses),
                 role,
-                "line+points" if kind == "accepted" else "points",
+                joined if kind == "accepted" else "points",
                 "circle" if kind == "accepted" else "cross",
                 notes=tuple(
                     f"height {height}: loss {loss:.4g}, {name}"
@@ -126,7 +144,7 @@ def judgement_charts(run: RunResult) -> Iterator[Part]:
         chart = _scores(run, "global" if on == "global" else "local", letter, refused)
         if chart is not None:
             yield chart
-    yield _votes(run)
+    yield _votes(run) if len(run.rounds) <= POINTS_MAX else _summed_votes(run)
 
 
 def _scores(
@@ -138,50 +156,47 @@ def _scores(
     table = run.scores(on)
     if table.empty or not table.notna().any(axis=None):
         return None
-    slots = [int(each) for each in table.index]
+    slots = grouped([int(each) for each in table.index], PLACES_MAX)
     hospitals = _in_order(run, map(str, table.columns))
-    values = [
-        [None if each is None else each / _MILLION for each in _whole(table[hospital])]
-        for hospital in hospitals
+    values = [list(map(_lowest, grouped(_whole(table[each]), PLACES_MAX))) for each in hospitals]
+    reasons = [
+        [sorted({refused[at, each] for at in group if (at, each) in refused}) for group in slots]
+        for each in hospitals
     ]
     known = [each for row in values for each in row if each is not None]
     whose = "the common validation set" if on == "global" else "its own local validation set"
+    lowest = f" A cell is the lowest score of {len(slots[0])} rounds." if len(slots[0]) > 1 else ""
     return HeatMap(
         f"scores-{on}",
         f"Scores on {letter}",
-        f"Each hospital's measurement on {letter}, {whose}. A cross marks a rejection, a gap a "
-        "score that was not measured.",
+        f"Each hospital's measurement on {letter}, {whose}.{lowest} A cross marks a rejection, a "
+        "gap a score that was not measured.",
         ChartAxis("height"),
         ChartAxis(""),
-        tuple(map(str, slots)),
+        tuple(str(group[0]) for group in slots),
         tuple(hospitals),
         tuple(map(tuple, values)),
         ChartAxis("score", min(0.5, *known) if known else 0.0, 1.0, percent=True),
-        tuple(
-            tuple("✕" if (slot, hospital) in refused else "" for slot in slots)
-            for hospital in hospitals
-        ),
+        tuple(tuple("✕" if each else "" for each in row) for row in reasons),
         tuple(
             tuple(
-                _score_note(hospital, slot, letter, value, refused)
-                for slot, value in zip(slots, row, strict=True)
+                _score_note(hospital, letter, *cell) for cell in zip(slots, row, why, strict=True)
             )
-            for hospital, row in zip(hospitals, values, strict=True)
+            for hospital, row, why in zip(hospitals, values, reasons, strict=True)
         ),
     )
 
 
+def _lowest(scores: Sequence[int | None]) -> float | None:
+    return min((each / _MILLION for each in scores if each is not None), default=None)
+
+
 def _score_note(
-    hospital: str,
-    slot: int,
-    letter: str,
-    value: float | None,
-    refused: dict[tuple[int, str], str],
+    hospital: str, letter: str, slots: Sequence[int], value: float | None, reasons: Sequence[str]
 ) -> str:
     score = "not measured" if value is None else percent(value * _MILLION)
-    reason = refused.get((slot, hospital))
-    judged = "accepted" if reason is None else f"refused: {reason}"
-    return f"{hospital}, height {slot}\n{letter}: {score}\n{judged}"
+    judged = f"refused: {', '.join(reasons)}" if reasons else "accepted"
+    return f"{hospital}, {heights_of(slots)}\n{letter}: {score}\n{judged}"
 
 
 def _in_order(run: RunResult, names: Iterable[str]) -> list[str]:
@@ -224,6 +239,28 @@ def _votes(run: RunResult) -> BarChart:
     )
 
 
+def _summed_votes(run: RunResult) -> BarChart:
+    heights, accepting, refusing = (
+        grouped([int(each) for each in run.rounds[column]], PLACES_MAX)
+        for column in ("height", "accept_count", "reject_count")
+    )
+    in_favour, against = tuple(map(sum, accepting)), tuple(map(sum, refusing))
+    notes = tuple(
+        f"{heights_of(group)}\n{yes} for, {no} against"
+        for group, yes, no in zip(heights, in_favour, against, strict=True)
+    )
+    return BarChart(
+        "votes",
+        "Verdicts over the run",
+        f"A bar sums the verdicts of {len(heights[0])} blocks.",
+        ChartAxis("height", whole=True),
+        ChartAxis("verdicts"),
+        tuple(group[0] for group in heights),
+        (Bars("for", in_favour, "accepted", notes), Bars("against", against, "rejected", notes)),
+        stacked=True,
+    )
+
+
 def traffic_charts(run: RunResult) -> Iterator[Part]:
     """Latency per round, bytes between hospitals, messages and bytes by kind, cost per stage.
 
@@ -246,6 +283,10 @@ def _latency(run: RunResult) -> LineChart:
     for number, kind in enumerate(dict.fromkeys(kinds)):
         chosen = [index for index, each in enumerate(kinds) if each == kind]
         name, role = _TYPES.get(kind, (kind, series(number + 3)))
+        if len(chosen) > POINTS_MAX:
+            groups = grouped(chosen, POINTS_MAX)
+            chosen = [max(group, key=spans.__getitem__) for group in groups]
+            name = f"{name} (slowest of {len(groups[0])})"
         lines.append(
             Line(
                 name,

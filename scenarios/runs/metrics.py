@@ -1,13 +1,12 @@
 """Writes the tables of a run as CSV: one file for each kind, one row for each thing."""
 
-import csv
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from math import isnan
 from pathlib import Path
 from typing import Any
 
-from tclearn.fl.text import spreadsheet_cell
+from tclearn.fl.text import csv_text
 from tclearn.ledger.errors import StoreError
 
 from ..coalition.learning.update_log import UpdateRow
@@ -89,9 +88,7 @@ def write_tables(outcome: Outcome, folder: Path) -> None:
     try:
         folder.mkdir(exist_ok=True)
         for name, table in tables(outcome).items():
-            with (folder / f"{name}.csv").open("w", encoding="utf-8", newline="") as file:
-                cells = (map(spreadsheet_cell, row) for row in (COLUMNS[name], *table))
-                csv.writer(file, lineterminator="\n").writerows(cells)
+            (folder / f"{name}.csv").write_bytes(csv_text((COLUMNS[name], *table)).encode())
     except OSError as error:
         raise StoreError(f"cannot write the tables in {folder}: {error.strerror}") from None
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.ledger.audit.reference import reference_of
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -64,6 +65,16 @@ class Rollback:
         """By author, the most training records behind a withdrawn update."""
         authors = sorted({node for each in self.withdrawn for node in each.records}, key=natural)
         return {node: max(each.records.get(node, 0) for each in self.withdrawn) for node in authors}
+
+
+def restored_heights(run: Path) -> Mapping[int, int]:
+    """By height of a rollback, that of the restored model, as far as the ledger can be read."""
+    steps = (each for each in walk(reference_of(run).directory) if not isinstance(each, Broken))
+    return {
+        each.after.height: each.after.models[-1].height
+        for each in steps
+        if each.block.core.type is RecordType.ROLL_BACK
+    }
 
 
 def rollbacks(replica: Path) -> Iterator[Rollback]:

@@ -1,7 +1,5 @@
 """Splits a data set into volunteers and screened people, with the visits of each."""
 
-import csv
-import io
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,7 +12,7 @@ from tclearn.fl.cohort.ageing import ageing
 from tclearn.fl.cohort.dataset import Rows
 from tclearn.fl.cohort.recipes import OASIS
 from tclearn.fl.cohort.sources import from_csv
-from tclearn.fl.text import spreadsheet_cell
+from tclearn.fl.text import csv_text
 
 from ..errors import ScenarioError
 
@@ -94,15 +92,12 @@ def _visits(persons: Rows) -> Rows:
 
 def joined_table(dataset: Dataset, rows: Rows) -> bytes:
     """Return the records of people who join a study, in clear: a table that a scenario can name."""
-    stream = io.StringIO()
-    writer = csv.writer(stream, lineterminator="\n")
-    writer.writerow(map(spreadsheet_cell, ["patient", *dataset.feature_names, "class"]))
+    lines = [["patient", *dataset.feature_names, "class"]]
     persons = np.arange(len(dataset)) if dataset.patients is None else dataset.patients
     for row in rows:
         values = (_cell(dataset, column, row) for column in range(len(dataset.feature_names)))
-        cells = [persons[row], *values, dataset.class_names[dataset.labels[row]]]
-        writer.writerow(map(spreadsheet_cell, cells))
-    return stream.getvalue().encode()
+        lines.append([str(persons[row]), *values, dataset.class_names[dataset.labels[row]]])
+    return csv_text(lines).encode()
 
 
 def _cell(dataset: Dataset, column: int, row: int) -> str:

@@ -123,7 +123,7 @@ class _Kept:
 def _keep(visits: Features, models: Sequence[Scorer], folder: Path) -> _Kept:
     key = folder.with_suffix(".key")
     vault = create_vault(folder, key)
-    owner, public = VaultOwner(key), vault.public_key()
+    owner, public = VaultOwner(key), vault.public_key
     years = []
     for number, (values, scorer) in enumerate(zip(with_one(visits), models, strict=False)):
         owner.add(vault, Visit({}, _terms(values)))
@@ -145,7 +145,7 @@ def _terms(numbers: Floats) -> dict[Term, float]:
 
 def _cloud_reads(kept: _Kept, model: Scorer) -> frozenset[str]:
     """What shows in all that the cloud was handed for one person, or computed."""
-    last, public = kept.years[-1], kept.vault.public_key()
+    last, public = kept.years[-1], kept.vault.public_key
     held = [public.encryption, public.relinearisation, last.result.scores]
     held += dict(last.model.weights).values()
     held += [piece for visit in kept.vault.visits() for _, piece in visit.terms]

@@ -1,14 +1,12 @@
 """Blocks and histories of a replica as text, JSON and CSV."""
 
-import csv
 import json
 from collections.abc import Iterable, Iterator, Sequence
-from io import StringIO
 from pathlib import Path
 from typing import Any
 
 from tclearn.crypto.keys.identity import natural
-from tclearn.fl.text import spreadsheet_cell
+from tclearn.fl.text import csv_text
 from tclearn.ledger.audit.lone_record import ProvenRecord
 from tclearn.ledger.audit.subject import BLOBS_FOLDER
 from tclearn.ledger.format.block import Block, core_value
@@ -82,12 +80,7 @@ def json_lines(replica: Path) -> Iterator[str]:
 def csv_lines(replica: Path) -> Iterator[str]:
     """Yield the history as lines of CSV, the header with the first."""
     for height, row in enumerate(map(_row, entries(replica))):
-        text = StringIO()
-        writer = csv.DictWriter(text, list(row), lineterminator="\n")
-        if height == 0:
-            writer.writeheader()
-        writer.writerow({name: spreadsheet_cell(cell) for name, cell in row.items()})
-        yield text.getvalue()
+        yield csv_text([row.keys(), row.values()] if height == 0 else [row.values()])
 
 
 def _row(entry: Entry) -> dict[str, Any]:

@@ -2,7 +2,7 @@
 
 from functools import partial
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated
 
 import typer
 
@@ -11,7 +11,7 @@ from tclearn.fl.text import formed
 from ...text.parts import Facts, Output
 from ..bar import progress_bar
 from ..command import command, group
-from ..options import ScenarioArgument, SetOption, complete_scenarios
+from ..options import DecimalOption, ScenarioArgument, SetOption, complete_scenarios
 
 commands = group(
     "Inspect data before a run; watermark, trace and sign data files.",
@@ -31,10 +31,6 @@ FileArgument = Annotated[Path, typer.Argument(metavar="FILE", help="A .csv or .n
 KeyOption = Annotated[Path, typer.Option(help="The file of a secret key.")]
 SignerOption = Annotated[
     str, typer.Option(metavar="KEY", help="The public key that `tclearn data seal` printed.")
-]
-DecimalOption = Annotated[
-    Literal[".", ","] | None,
-    typer.Option(metavar="SIGN", help="The decimal separator, if the table is ambiguous."),
 ]
 
 

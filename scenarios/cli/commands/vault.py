@@ -9,6 +9,7 @@ import typer
 from ...text.parts import Facts, Output, Table, dim, unsure
 from ..bar import progress_bar
 from ..command import command, group
+from ..options import DecimalOption
 
 VaultArgument = Annotated[Path, typer.Argument(metavar="VAULT", help="The folder of the vault.")]
 KeyOption = Annotated[Path, typer.Option(metavar="FILE", help="The owner's secret key.")]
@@ -54,9 +55,7 @@ def add(
     missing: Annotated[
         list[str] | None, typer.Option(metavar="TEXT", help="A marker of missing values.")
     ] = None,
-    decimal: Annotated[
-        str | None, typer.Option(metavar=".|,", help="The decimal separator, if it is ambiguous.")
-    ] = None,
+    decimal: DecimalOption = None,
 ) -> Output:
     """Owner: encrypt visits into a vault."""
     from tclearn.fl.text import formed
@@ -67,15 +66,13 @@ def add(
 
     declared = (each.partition("=") for each in category or ())
     categories = {formed(name): _names(values, "--category") for name, _, values in declared}
-    if decimal not in (None, ".", ","):
-        raise typer.BadParameter("expected . or ,", param_hint="--decimal")
     owner, store = VaultOwner(key), Vault(vault)
     visits = read_visits(
         table,
         categories=categories,
         ignore=[formed(name) for name in ignore or ()],
         missing=missing or (),
-        decimal=None if decimal is None else "." if decimal == "." else ",",
+        decimal=decimal,
     )
     with progress_bar() as bar:
         for done, visit in enumerate(visits):
@@ -128,7 +125,7 @@ def screen(
         if model.is_dir():
             from ...runs.vault_model import encrypted_model
 
-            encrypted, readers = encrypted_model(model, store.public_key()), "anybody with the run"
+            encrypted, readers = encrypted_model(model, store.public_key), "anybody with the run"
         else:
             encrypted, readers = read(ModelFile, model), _MODEL_READERS
         result = store.screen(encrypted, advance)

@@ -53,11 +53,15 @@ class Examination:
         """Samples evaluated so far, for the simulated time."""
 
     def backdoor(self, target: Target) -> Harm | None:
-        """Find that a trigger's effect has risen. The good model is the last with the least."""
+        """Find that a trigger's effect has risen.
+
+        The good model is the first with the least effect: a backdoor can grow for some rounds
+        before it changes a single prediction on G.
+        """
         effect, rise = self._effect(self._tested, target), self._section.effect_ppm
         if effect < rise or not self._comparable:
             return None
-        effects = {each: self._effect(each, target) for each in reversed(self._comparable)}
+        effects = {each: self._effect(each, target) for each in self._comparable}
         good, least = min(effects.items(), key=lambda each: each[1])
         if effect - least < rise:
             return None

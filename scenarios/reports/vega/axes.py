@@ -17,6 +17,11 @@ LABEL_WIDTH_MAX: Final = 170
 HEIGHT_PX: Final = 250
 """The default height of a chart."""
 
+_CHARACTER_PX: Final = 7
+"""The width of a digit in a label."""
+_MARGIN_PX: Final = 100
+"""The width of a chart's vertical axis."""
+
 SYMBOLS: Final = {
     "circle": "circle",
     "cross": "M-.75,-1L0,-.25L.75,-1L1,-.75L.25,0L1,.75L.75,1L0,.25L-.75,1L-1,.75L-.25,0L-1,-.75Z",
@@ -66,8 +71,13 @@ def _powers(low: float, high: float) -> list[float]:
     return sorted(step * power for step in between for power in powers)
 
 
-def names_axis(field: str, names: Sequence[Place], axis: ChartAxis) -> Spec:
-    """An axis of names at the positions 0, 1, …, so that names may repeat."""
+def names_axis(
+    field: str, names: Sequence[Place], axis: ChartAxis, width_px: int | None = None
+) -> Spec:
+    """An axis of names at the positions 0, 1, …, so that names may repeat.
+
+    A horizontal axis in a chart of `width_px` shows only as many short names as fit side by side.
+    """
     shown: Spec = {
         "labelExpr": f"[{', '.join(_literal(str(name)) for name in names)}][datum.value]"
     }
@@ -76,6 +86,10 @@ def names_axis(field: str, names: Sequence[Place], axis: ChartAxis) -> Spec:
     shown["titlePadding"] = 4 + 2 * max((len(str(name)) for name in names), default=0)
     if all(len(str(name)) <= 4 for name in names):
         shown["labelAngle"] = 0
+        if width_px is not None and names:
+            label_px = _CHARACTER_PX * (1 + max(len(str(name)) for name in names))
+            step = ceil(len(names) * label_px / max(label_px, width_px - _MARGIN_PX))
+            shown["values"] = list(range(0, len(names), step))
     places = {"domain": list(range(len(names)))}
     kind = {"field": field, "type": "ordinal", "scale": places}
     return {**kind, "title": axis.title or None, "axis": shown}

@@ -6,13 +6,13 @@ from ..chart import BarChart, Bars
 from .axes import Spec, by_name, colour_of, names_axis, quantity
 
 
-def bar_chart(chart: BarChart) -> Spec:
+def bar_chart(chart: BarChart, width_px: int) -> Spec:
     """Describe a bar chart."""
     along, across = ("y", "x") if chart.lying else ("x", "y")
     values = quantity(chart.y, chain.from_iterable(bars.values for bars in chart.bars))
     values["scale"] |= {"zero": True, "padding": 0}
     encoding: Spec = {
-        along: names_axis("place", chart.categories, chart.x),
+        along: names_axis("place", chart.categories, chart.x, None if chart.lying else width_px),
         across: {"field": "value", **values, "stack": "zero" if chart.stacked else None},
         "order": {"field": "number"},
         "description": {"field": "note"},

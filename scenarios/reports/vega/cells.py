@@ -30,7 +30,7 @@ def heat_map(chart: HeatMap, width_px: int) -> Spec:
     return {
         "data": {"values": rows},
         "encoding": {
-            "x": names_axis("x", chart.columns, chart.x),
+            "x": names_axis("x", chart.columns, chart.x, width_px),
             "y": names_axis("y", chart.rows, chart.y),
         },
         "layer": layers,

@@ -19,7 +19,7 @@ def specification(chart: Chart, width_px: int) -> Spec:
         case LineChart():
             body = line_chart(chart)
         case BarChart():
-            body = bar_chart(chart)
+            body = bar_chart(chart, width_px)
         case HeatMap():
             body = heat_map(chart, width_px)
         case Graph():

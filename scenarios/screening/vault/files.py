@@ -3,6 +3,7 @@
 import hashlib
 import re
 from dataclasses import asdict, dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import Annotated, ClassVar, Final, TypeVar
 
@@ -35,7 +36,9 @@ class SecretKeyFile:
     secret: bytes = field(repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(
+    frozen=True,
+)
 class PublicKeyFile:
     """Lets a researcher encrypt and a cloud multiply."""
 
@@ -43,7 +46,7 @@ class PublicKeyFile:
     encryption: bytes
     relinearisation: bytes
 
-    @property
+    @cached_property
     def owner(self) -> bytes:
         """The digest by which all other files name their vault."""
         return digest("tclearn/vault-owner/v1", [self.encryption])

@@ -66,7 +66,7 @@ class VaultOwner:
 
     def add(self, vault: Vault, visit: Visit) -> Path:
         """Encrypt a visit into the vault, and return its file."""
-        self._check(vault.public_key().owner, str(vault.folder))
+        self._check(vault.public_key.owner, str(vault.folder))
         number = vault.visit_count() + 1
         if number > VISITS_MAX:
             raise VaultError(f"{vault.folder} is full with {VISITS_MAX} visits; start a new vault")
@@ -83,7 +83,7 @@ class VaultOwner:
 
     def records(self, vault: Vault) -> list[dict[str, str]]:
         """Return the exact cells of all visits."""
-        self._check(vault.public_key().owner, str(vault.folder))
+        self._check(vault.public_key.owner, str(vault.folder))
         records = []
         for visit in vault.visits():
             try:

@@ -1,6 +1,7 @@
 """The cloud's side of a vault: a folder with a public key and one unchanging file per visit."""
 
 from collections.abc import Callable, Iterator
+from functools import cached_property
 from pathlib import Path
 from typing import Final
 
@@ -23,8 +24,9 @@ class Vault:
             )
         self.folder = folder
 
+    @cached_property
     def public_key(self) -> PublicKeyFile:
-        """Read the owner's public key."""
+        """The owner's public key, read once."""
         return read(PublicKeyFile, self.folder / PUBLIC_KEY)
 
     def path_of(self, number: int) -> Path:
@@ -37,7 +39,7 @@ class Vault:
 
     def visits(self) -> Iterator[VisitFile]:
         """Read the visits in order, and refuse a missing, damaged or foreign one."""
-        owner = self.public_key().owner
+        owner = self.public_key.owner
         for number in range(1, self.visit_count() + 1):
             visit = read(VisitFile, self.path_of(number))
             if (visit.owner, visit.number) != (owner, number):
@@ -46,7 +48,7 @@ class Vault:
 
     def screen(self, model: ModelFile, advance: Callable[[], None] = lambda: None) -> ResultFile:
         """Apply an encrypted model to all visits; `advance` is called after each."""
-        public = self.public_key()
+        public = self.public_key
         if model.owner != public.owner:
             raise VaultError(f"the model was encrypted for another vault than {self.folder}")
         if not self.visit_count():
@@ -68,7 +70,7 @@ class Vault:
 
     def remove(self) -> list[Path]:
         """Delete the vault, and return the foreign files that remain in its folder."""
-        self.public_key()  # another program's public.key is not ours to delete
+        _ = self.public_key  # another program's public.key is not ours to delete
         for path in (*self._visit_paths(), self.folder / PUBLIC_KEY):
             path.unlink()
         remaining = sorted(self.folder.iterdir())

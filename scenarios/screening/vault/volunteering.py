@@ -1,7 +1,5 @@
 """An owner releases agreed columns for training: pseudonymised, which is not anonymous."""
 
-import csv
-import io
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
@@ -12,7 +10,7 @@ from tclearn.fl.cohort.sources import read_table
 from tclearn.fl.cohort.spec import TableSpec
 from tclearn.fl.errors import VaultError
 from tclearn.fl.tables.cells import as_text
-from tclearn.fl.text import folded, listed, spreadsheet_cell
+from tclearn.fl.text import csv_text, folded, listed
 
 PATIENT: Final = "patient"
 BAND_YEARS: Final = 10
@@ -70,8 +68,5 @@ def rarest_count(rows: Sequence[Record], identifying: Sequence[str]) -> int:
 
 def as_csv(rows: Sequence[Record]) -> bytes:
     """Return a table that a scenario can name."""
-    stream = io.StringIO()
     names = list(rows[0])
-    lines = [names, *([row[name] for name in names] for row in rows)]
-    csv.writer(stream, lineterminator="\n").writerows(map(spreadsheet_cell, each) for each in lines)
-    return stream.getvalue().encode()
+    return csv_text([names, *([row[name] for name in names] for row in rows)]).encode()

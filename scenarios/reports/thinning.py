@@ -1,0 +1,22 @@
+"""Groups the heights of a long run, so that its charts stay small and readable."""
+
+from collections.abc import Sequence
+from typing import Final, TypeVar
+
+PLACES_MAX: Final = 60
+"""The most columns of a chart by height."""
+POINTS_MAX: Final = 120
+"""The most points of one kind in a chart."""
+
+_Item = TypeVar("_Item")
+
+
+def grouped(items: Sequence[_Item], most: int) -> list[Sequence[_Item]]:
+    """Cut items into at most `most` runs of equal length; the last one may be shorter."""
+    length = max(1, -(-len(items) // most))
+    return [items[start : start + length] for start in range(0, len(items), length)]
+
+
+def heights_of(group: Sequence[int]) -> str:
+    """Name a group of heights."""
+    return f"height {group[0]}" if len(group) == 1 else f"heights {group[0]} to {group[-1]}"
