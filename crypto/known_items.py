@@ -10,6 +10,8 @@ from .once import SEAL_ENTRIES_MAX
 
 ITEM_SIZES: Final = range(64, 8192)
 """Bytes of the items that are kept. An item is looked up by its first 64."""
+ITEM_CONTAINERS_MAX: Final = 8
+"""Arrays and maps in an item that is kept; each takes far more memory than bytes."""
 
 
 class KnownItem(NamedTuple):
@@ -39,7 +41,9 @@ class KnownItems:
         return None
 
     def keep(self, item: KnownItem) -> None:
-        """Remember an item of one of `ITEM_SIZES`."""
+        """Remember an item of one of `ITEM_SIZES`, unless it has too many containers."""
+        if item.container_count > ITEM_CONTAINERS_MAX:
+            return
         if len(self._items) >= SEAL_ENTRIES_MAX:
             self._items.clear()
         self._items[item.encoding[: ITEM_SIZES.start]] = item

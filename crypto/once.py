@@ -11,8 +11,8 @@ from typing import Final, TypeVar
 _A = TypeVar("_A")
 _R = TypeVar("_R")
 
-SEAL_ENTRIES_MAX: Final = 2048
-"""A limit for signed entries: those of a block of 600 hospitals, about 7 MiB with ML-DSA-65."""
+SEAL_ENTRIES_MAX: Final = 1024
+"""A limit for signed entries: those of a block of 340 hospitals, about 3 MiB with ML-DSA-65."""
 
 
 def once_per_object(count_max: int) -> Callable[[Callable[[_A], _R]], Callable[[_A], _R]]:

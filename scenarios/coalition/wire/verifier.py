@@ -38,6 +38,8 @@ from .sum_messages import (
 )
 
 _REMEMBERED_MAX = 65_536
+_STATEMENTS_MAX = 4096
+"""Statements that are remembered as objects, with their signatures; the others by a digest."""
 
 NO_PARENT = Digest(b"")
 """What authors of notices sign does not cover the block before."""
@@ -88,7 +90,7 @@ class Verifier:
         check_recordable(statement)
         if isinstance(statement, Verdict):
             check_reason(statement)
-        if len(self._sound) >= _REMEMBERED_MAX:
+        if len(self._sound) >= _STATEMENTS_MAX:
             self._sound.clear()
         self._sound[id(signed)] = by
 
