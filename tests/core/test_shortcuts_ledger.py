@@ -1,11 +1,11 @@
 """The caches of the ledger give the results of the plain code, also for forged input."""
 
+from base64 import b64decode
 from dataclasses import replace
+from itertools import chain, product
 from pathlib import Path
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from tclearn.crypto import encoding
 from tclearn.crypto.digest import sha256
@@ -84,13 +84,17 @@ def test_a_log_with_inner_nodes_has_the_roots_and_proofs_of_the_definition():
             log.consistency_proof(*sizes)
 
 
-@given(st.text("ABQg/=\n", max_size=12))
-def test_base64_is_read_only_in_the_form_that_is_written(text: str):
-    try:
-        data = parse_base64(text, "bytes")
-    except CheckpointError:
-        return
-    assert format_base64(data) == text
+def test_base64_is_read_exactly_in_the_form_that_is_written():
+    for text in map("".join, chain.from_iterable(product("AB=", repeat=n) for n in range(1, 9))):
+        try:
+            data = b64decode(text)
+        except ValueError:
+            data = b""
+        try:
+            found = parse_base64(text, "bytes")
+        except CheckpointError:
+            found = None
+        assert found == (data if format_base64(data) == text else None)
 
 
 def test_recent_files_are_stored_and_limited_and_can_be_forgotten(monkeypatch: pytest.MonkeyPatch):
