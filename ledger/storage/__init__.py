@@ -8,6 +8,7 @@ __all__ = [
     "guards",
     "opened_sums",
     "own_updates",
+    "recent_blobs",
     "record_list",
     "salt_secrets",
     "segments",
