@@ -266,7 +266,7 @@ def test_the_error_is_of_the_largest_set() -> None:
     said = {H1: commit(1), H2: commit(1), H3: commit(0)}
     with pytest.raises(CertificateError, match="found none among h1, h2"):
         check_decision(said, H1, FLAT)
-    with pytest.raises(CertificateError, match="found none among 0 voters"):
+    with pytest.raises(CertificateError, match="found none among nobody"):
         check_decision({}, H1, FLAT)
 
 

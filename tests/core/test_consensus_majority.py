@@ -220,7 +220,7 @@ def test_a_certificate_needs_a_quorum_not_a_count() -> None:
         check_quorum([C, D, E], A, sets)
     with pytest.raises(CertificateError, match="found none"):
         check_quorum([A, C, D], A, sets)
-    with pytest.raises(CertificateError, match="found none among 0 voters"):
+    with pytest.raises(CertificateError, match="found none among nobody"):
         check_quorum([], A, sets)
 
 
