@@ -1,53 +1,55 @@
-"""How well experts rank models when a third of them lie.
+"""How well experts rank models when a third of them lie, on their own patients and on L.
 
-    python -m benchmarks.expert_ranking [--seeds 12]
+    python -m benchmarks.expert_ranking [--seeds 40]
 
-Plays `tclearn run opinions` with each seed: six experts rate three models, and two lie. The truth
-is the accuracy on T, which no expert has seen. The measure is the share of pairs of models that the
-ratings order as T does; a tie counts half, and chance gives 50 %.
+Six experts rate five successive models of the task `low-dose`, and two of them reverse the order.
+The ratings on their own patients are read from the ledger. For the comparison, each honest rating
+is replaced by the score of the same model on the same hospital's L. The truth is the accuracy on
+T, which no expert has seen. The measure is the share of pairs of models that the ratings order as
+T does; a tie counts half, and chance gives 50 %.
 """
 
 import argparse
-from collections.abc import Mapping, Sequence
+import json
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from statistics import mean, median
 
 import numpy as np
+from numpy.typing import NDArray
 
 from tclearn.crypto.digest import Digest
+from tclearn.fl.cohort import Samples
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import OpinionNotice
-from tclearn.scenarios.coalition.founding import Coalition, found
+from tclearn.scenarios.coalition.founding import found
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.runtime.directory import MemoryRun
 from tclearn.scenarios.scenario.load import load
 
-SOURCES = {"L": [], "own patients": ["data.expert_fraction=60 %"]}
-"""What honest experts rate models on."""
-EXPERT = "hospital-1"
-"""Whose ledger is read."""
+ROUNDS = (2, 5, 8, 11, 14)
+"""When the experts are asked. The first model that they rate has been trained for one round."""
+LIARS = ("hospital-3", "hospital-6")
+FALSE_RATINGS = ("100 %", "100 %", "50 %", "0 %", "0 %")
+SETTINGS = (
+    "rounds=15",
+    "data={source: low-dose, redraw: true, expert_fraction: 75 %}",
+    "model={kind: logistic}",
+    "training={scheme: fedavg, epochs: 1, learning_rate: 0.01}",
+)
 Scores = Mapping[Digest, float]
 """By the tensor digest of a model."""
 
 
-def ratings(run: MemoryRun, coalition: Coalition) -> tuple[Mapping[Digest, list[int]], Scores]:
-    """What was said of each model, and its accuracy on T, both in millionths."""
-    first, spec = coalition.first_model, coalition.plan.model
-    files, said = {first.claim.tensor_digest: first.file}, dict[Digest, list[int]]()
-    for payload in run.store(EXPERT).payloads():
-        match decode_block(payload)[0].core.body:
-            case ModelCandidate(model=model):
-                files[model.tensors] = run.models.get(model.file)
-            case OpinionNotice(model=name, rating=rating):
-                said.setdefault(name, []).append(rating)
-            case _:
-                pass
-    test_set = coalition.cohort.test_set
-    return said, {
-        name: evaluate(spec, from_bytes(spec, files[name]), test_set, "accuracy") for name in said
-    }
+def notices() -> Iterator[dict[str, object]]:
+    """Each hospital's opinion in each of the rounds."""
+    for number, lie in zip(ROUNDS, FALSE_RATINGS, strict=True):
+        for hospital in (f"hospital-{each}" for each in range(1, 7)):
+            rating = {"rating": lie} if hospital in LIARS else {}
+            yield {"kind": "opinion", "hospital": hospital, "from_round": number, **rating}
 
 
 def concordance(by: Scores, truth: Scores) -> float:
@@ -57,28 +59,54 @@ def concordance(by: Scores, truth: Scores) -> float:
     return sum(agreement) / len(agreement) if agreement else 0.5
 
 
-def played(seed: int, settings: Sequence[str]) -> tuple[float, float]:
-    """The concordance of the median rating, and that of the mean."""
-    scenario, run = load("opinions", [f"seed={seed}", *settings]), MemoryRun()
+def played(seed: int) -> Mapping[str, float]:
+    """The concordance of each source of ratings, by their median and by their mean."""
+    settings = [f"seed={seed}", *SETTINGS, f"notices={json.dumps(list(notices()))}"]
+    scenario, run = load("opinions", settings), MemoryRun()
     coalition = found(scenario)
     simulate(scenario, coalition, run, lambda _: None, lambda: None)
-    said, truth = ratings(run, coalition)
-    medians = {name: median(each) for name, each in said.items()}
-    means = {name: mean(each) for name, each in said.items()}
-    return concordance(medians, truth), concordance(means, truth)
+    first, spec, cohort = coalition.first_model, coalition.plan.model, coalition.cohort
+    files = {first.claim.tensor_digest: first.file}
+
+    def accuracy(model: Digest, samples: Samples) -> int:
+        return evaluate(spec, from_bytes(spec, files[model]), samples, "accuracy")
+
+    own, local = defaultdict[Digest, list[int]](list), defaultdict[Digest, list[int]](list)
+    for payload in run.store("hospital-1").payloads():
+        match decode_block(payload)[0].core.body:
+            case ModelCandidate(model=model):
+                files[model.tensors] = run.models.get(model.file)
+            case OpinionNotice(expert=expert, model=name, rating=rating):
+                share = cohort.shares[scenario.hospitals.index(expert)]
+                own[name].append(rating)
+                local[name].append(rating if expert in LIARS else accuracy(name, share.local))
+            case _:
+                pass
+    truth = {name: accuracy(name, cohort.test_set) for name in own}
+    centres: Mapping[str, Callable[[Sequence[int]], float]] = {"median": median, "mean": mean}
+    return {
+        f"{source}, {label}": concordance({name: centre(said[name]) for name in said}, truth)
+        for source, said in (("own patients", own), ("L", local))
+        for label, centre in centres.items()
+    }
+
+
+def with_interval(shares: NDArray[np.float64]) -> str:
+    """The mean in percent, with its 95 % bootstrap interval."""
+    resampled = np.random.default_rng(0).choice(shares, (10_000, len(shares))).mean(axis=1)
+    low, high = 100 * np.quantile(resampled, (0.025, 0.975))
+    return f"{100 * shares.mean():.1f} ({low:.1f} to {high:.1f})"
 
 
 def main() -> None:
-    """Print the mean concordance with a 95 % bootstrap interval over the seeds."""
+    """Print the concordances, and the paired difference between the sources."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seeds", type=int, default=12)
-    seeds = range(1, parser.parse_args().seeds + 1)
-    for source, settings in SOURCES.items():
-        results = np.array([played(seed, settings) for seed in seeds])
-        for name, shares in zip(("median", "mean"), results.T, strict=True):
-            resampled = np.random.default_rng(0).choice(shares, (10_000, len(shares))).mean(axis=1)
-            low, high = np.quantile(resampled, (0.025, 0.975))
-            print(f"{source:12}  {name:6}  {shares.mean():.0%} ({low:.0%} to {high:.0%})")
+    parser.add_argument("--seeds", type=int, default=40)
+    runs = [played(seed) for seed in range(101, 101 + parser.parse_args().seeds)]
+    shares = {name: np.array([each[name] for each in runs]) for name in runs[0]}
+    shares["own patients - L, median"] = shares["own patients, median"] - shares["L, median"]
+    for name, each in shares.items():
+        print(f"{name:26}{with_interval(each)}")
 
 
 if __name__ == "__main__":

@@ -19,6 +19,7 @@ from tclearn.scenarios.scenario.load import load
 CASES = {
     "backdoor, logistic": [],
     "backdoor, MLP": ["model={kind: mlp}"],
+    "backdoor, MLP, no scan": ["model={kind: mlp}", "recall.watch=[]"],
     "no attack, logistic": ["faults=[]"],
     "no attack, MLP, Dirichlet split": [
         "faults=[]",

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Protocol
 
 from tclearn.consensus.messages import Input, Node, Output
+from tclearn.consensus.protocols.scp import forget_slots
 from tclearn.consensus.quorums.masks import Trust
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import BlobError
@@ -222,6 +223,7 @@ class _Simulation:
             host.halt()
         self._clock.forget()
         self._verifier.forget()
+        forget_slots()
         barrier = Barrier(self._segment.until or 0, self._clock.now_us, trace.mark())
         self._directory.keep_barrier(barrier)
         self._meter.go_over(open_network(self._clock, links_after(self._plan.links, barrier)))

@@ -46,6 +46,8 @@ def _when(fault: Fault) -> str:
             first, last = getattr(fault, "from_round", None), getattr(fault, "until_round", None)
             if first is None:
                 return "always"
+            if first == last:
+                return f"round {first}"
             return f"from round {first}" if last is None else f"rounds {first} to {last}"
 
 
@@ -67,6 +69,8 @@ def _how(fault: Fault) -> str:
 def _value(value: Any) -> str:
     if value is True:
         return ""
+    if isinstance(value, Mapping):
+        return listed([f"{name} = {each}" for name, each in value.items()])
     return listed([str(each) for each in value]) if isinstance(value, list) else str(value)
 
 

@@ -91,7 +91,7 @@ def _named(scenario: Scenario, number: int, index: PatientIndex, home: int | Non
     for place, patient in listed_ids(scenario.withdraw[number], column):
         rows = known.get(patient, [])
         if not rows:
-            wanted = f"one id of the column '{column}'" if column else f"1 to {len(known)}"
+            wanted = f"one id per line, or a column '{column}'" if column else f"1 to {len(known)}"
             raise MisfitError(path, f"{place} names no patient of the data; expected {wanted}")
         if scenario.data.partition == "by-site" and scenario.data.wards == 1:
             rows = [row for row in rows if index.homes[row] == home]
@@ -101,4 +101,6 @@ def _named(scenario: Scenario, number: int, index: PatientIndex, home: int | Non
             advice = "use one hospital per site, or ids that are unique"
             raise MisfitError(path, f"{place} names patients in several files; {advice}")
         chosen += rows
+    if not chosen:  # as after a failed export
+        raise MisfitError(path, "the list has no id; fill it, or remove this withdrawal")
     return index.patients[chosen]

@@ -41,8 +41,9 @@ class Withdrawal(Section):
         BeforeValidator(_patients),
         WithJsonSchema({"type": ["string", "array"]}),
     ]
-    """A percentage of the current patients, drawn at random; a `.txt` or `.csv` file with one id
-    per line; or a list of ids. A run keeps ids only in the hospitals' own folders."""
+    """A percentage of the current patients, drawn at random; a list of ids; or a `.txt` or `.csv`
+    file with one id per line or with the column `data.patient`. A run keeps ids only in the
+    hospitals' own folders."""
 
     hospital: NodeId | None = None
     """The hospital that receives the requests. Ids require it; a percentage without it is drawn

@@ -1,21 +1,26 @@
 """A run that was killed goes on from its last barrier, to the end that it would have had."""
 
+import gc
 import json
+from collections import Counter
 from pathlib import Path
 from typing import Any
 
 import pytest
 from ruamel.yaml import YAML
 
+from tclearn.consensus.protocols.scp.pledges import Pledge
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.errors import StoreError
+from tclearn.ledger.format.block import Block
 from tclearn.scenarios.coalition.founding import found
+from tclearn.scenarios.coalition.monitor import checker
 from tclearn.scenarios.coalition.outcome import Outcome, RoundRow
 from tclearn.scenarios.coalition.run import simulate
 from tclearn.scenarios.runs.resuming import inputs_to_go_on
 from tclearn.scenarios.runtime.barrier import Barrier
-from tclearn.scenarios.runtime.directory import RunDirectory
-from tclearn.scenarios.scenario.load import parse, resolved_yaml
+from tclearn.scenarios.runtime.directory import MemoryRun, RunDirectory
+from tclearn.scenarios.scenario.load import load, parse, resolved_yaml
 from tclearn.scenarios.scenario.scenario import Scenario
 from tests.system.engine import MADE_BY, SMALL, crash
 
@@ -91,3 +96,19 @@ def test_what_cannot_go_on_says_why(tmp_path: Path) -> None:
         directory.go_back()  # it never came to a barrier
     with pytest.raises(StoreError, match="cannot be resumed: not comparable"):
         inputs_to_go_on(directory.path, None)  # made by other sources
+
+
+def test_a_long_run_does_not_keep_the_votes_and_blocks_of_settled_slots(monkeypatch):
+    monkeypatch.setattr(checker, "_FORGET_EVERY", 4)
+    settings = ["rounds=19", "hospitals=4", "ledger.barrier_every=4", "training.epochs=1"]
+    scenario = load("fedavg", [*settings, "signature=Ed25519", "model={kind: logistic}"])
+    counts = []
+
+    def count(row):
+        if row.height in (7, 19):
+            gc.collect()
+            kinds = Counter(map(type, gc.get_objects()))
+            counts.append((kinds[Block], kinds[Pledge]))
+
+    simulate(scenario, found(scenario), MemoryRun(), count, lambda: None)
+    assert all(late <= early + 6 for early, late in zip(*counts, strict=True)), counts

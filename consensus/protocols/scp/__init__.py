@@ -12,6 +12,7 @@ Source: Mazières, The Stellar Consensus Protocol (2015); draft-mazieres-dinrg-s
 the papers leave open follow stellar-core ``src/scp``.
 """
 
+from .caches import forget_slots
 from .node import ScpNode
 from .timeouts import BALLOT_TIMER, NOMINATION_TIMER, ScpTimeouts
 
@@ -20,6 +21,7 @@ __all__ = [
     "NOMINATION_TIMER",
     "ScpNode",
     "ScpTimeouts",
+    "forget_slots",
     "leaders",
     "order",
     "timeouts",

@@ -100,11 +100,12 @@ class Pledge:
 
 def read(statement: BallotStatement) -> Pledge:
     """Parse a statement."""
-    return _read(statement)
+    return parsed(statement)
 
 
 @lru_cache(_READ_MAX)
-def _read(statement: BallotStatement) -> Pledge:
+def parsed(statement: BallotStatement) -> Pledge:
+    """The pledge of a statement, cached."""
     match statement:
         case Prepare():
             return _read_prepare(statement)

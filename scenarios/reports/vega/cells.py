@@ -18,7 +18,11 @@ def heat_map(chart: HeatMap, width_px: int) -> Spec:
     if low is not None and high is not None:
         scale["domain"] = [low, high]
     legend: Spec = {"title": chart.unit.title, "gradientLength": min(220, width_px // 2)}
-    legend |= {"gradientThickness": 8, "format": ".0%" if chart.unit.percent else ".3~r"}
+    legend |= {
+        "tickCount": 3,
+        "gradientThickness": 8,
+        "format": ".0%" if chart.unit.percent else ".3~r",
+    }
     colour = {"field": "value", "type": "quantitative", "scale": scale, "legend": legend}
     cells: Spec = {
         "mark": {"type": "rect"},
