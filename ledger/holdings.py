@@ -33,7 +33,7 @@ class RecordedBlock:
     before: AcceptedModel
     """The last ancestor of the current model that cannot depend on it."""
     first_round: int
-    """The round in which training went on from that model, this time with the block."""
+    """The round in which training continued from that model, this time with the block."""
 
 
 @dataclass(frozen=True, slots=True)

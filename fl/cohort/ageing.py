@@ -19,7 +19,7 @@ SEED: Final = 2010
 
 _NAMES: Final = ("M/F", "Age", "EDUC", "SES", "MMSE", "eTIV", "nWBV", "ASF")
 _DEMENTED: Final = 1.0
-"""The severity from which somebody counts as demented."""
+"""The severity from which a person counts as demented."""
 
 
 def ageing() -> Dataset:

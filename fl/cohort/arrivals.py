@@ -28,7 +28,7 @@ def blocks_by_rate(
     """The block of each row, int64[n]. All rows of a patient arrive together.
 
     Args:
-        patients: Whose each row is.
+        patients: The patient of each row.
         division: The sets, which all grow at the same rate.
         fractions: The fraction of a set's patients in block 0, and in each later block.
         shift: Population drift, from 0 to 1: the fraction of the patients who arrive in the order

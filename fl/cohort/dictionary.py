@@ -25,12 +25,12 @@ NAMES_MAX: Final = 50
 """Names of one column that are counted, the most frequent."""
 
 OUTCOME: Final = "outcome"
-"""What the classes are called where no column has a name for them."""
+"""The name of the classes if no column names them."""
 
 
 @dataclass(frozen=True, slots=True)
 class ValueSummary:
-    """What stands in a column, or in the rows of one site."""
+    """The values of a column, or of the rows of one site."""
 
     gaps: int
     """How many values are missing."""
@@ -39,7 +39,7 @@ class ValueSummary:
     most: float | None = None
     """Of numbers, as they are learned from; None where there is none."""
     names: Mapping[str, int] = field(default_factory=dict)
-    """Of names, how often each stands there; the most frequent first."""
+    """The count of each category, the most frequent first."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class ColumnSummary:
 
     name: str
     role: Role
-    """What it is there for."""
+    """Its role."""
     kind: Kind
     """How its cells are read."""
     distinct: int
@@ -56,11 +56,11 @@ class ColumnSummary:
     values: ValueSummary
     """In all rows."""
     gap_words: Mapping[str, int] = field(default_factory=dict)
-    """What stands for a missing value, and how often; an empty cell is the empty text."""
+    """The markers of missing values, with their counts; an empty cell is the empty text."""
     sites: Mapping[str, ValueSummary] = field(default_factory=dict)
     """By site, where there are sites."""
     remarks: tuple[str, ...] = ()
-    """What looks odd, a sentence each."""
+    """Oddities, one sentence each."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +70,7 @@ class Dictionary:
     entries: tuple[ColumnSummary, ...]
     """In the order of the file; of images, the outcome alone."""
     remarks: tuple[str, ...]
-    """What was passed over in the files, a sentence each."""
+    """Remarks on input that was skipped in the files, one sentence each."""
 
 
 def dictionary_of(
@@ -79,9 +79,9 @@ def dictionary_of(
     """Describe a data set.
 
     Args:
-        dataset: What was read.
+        dataset: The data that were read.
         tables: The tables that it was read from, if there are such.
-        spec: What was said of them.
+        spec: The declarations of their columns.
     """
     by_site = _rows_by_site(dataset)
     features = {
@@ -186,7 +186,7 @@ def _with_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
 def _with_gap_words(
     entry: ColumnSummary, dataset: Dataset, tables: "Sequence[Table]"
 ) -> ColumnSummary:
-    """Add what stands for the missing values of a feature."""
+    """Add the values that are imputed for a feature."""
     if not entry.values.gaps:
         return entry
     from ..tables.cells import words_in

@@ -34,20 +34,20 @@ class Fractions:
     """How much of the data goes where, in millionths of the patients."""
 
     global_ppm: int
-    """To G, which everybody knows and nobody trains on."""
+    """To G, which all hospitals share and none trains on."""
     local_ppm: int
     """Of a hospital's own patients, to its L; at least `LOCAL_SAMPLES_MIN`."""
     test_ppm: int = 0
     """To T, which no hospital ever sees."""
     root_ppm: int = 0
-    """To the root, on which everybody may train."""
+    """To the root set, on which every hospital may train."""
 
 
 class HospitalRows(NamedTuple):
-    """What one hospital holds."""
+    """The rows of one hospital."""
 
     train: Rows
-    """What it learns from."""
+    """Its training rows."""
     local: Rows
     """Its L."""
 
@@ -85,7 +85,7 @@ def divide(
         hospital_count: How many hospitals there are.
         partition: How the patients outside G, T and the root fall to them.
         fractions: How many go where, each in the proportions of classes and sites as far as whole
-            patients allow. What a file keeps for G or T goes there instead.
+            patients allow. Rows that a file reserves for G or T go there instead.
         seed: The only randomness.
 
     Raises:
@@ -112,7 +112,7 @@ def divide(
 
 
 def check_apart(dataset: Dataset, division: Division) -> None:
-    """Check that no row, no patient and no repeated row stands in two sets.
+    """Check that no row, no patient and no repeated row is in two sets.
 
     Raises:
         LeakError: One does; the message names it and the sets.

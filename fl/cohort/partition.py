@@ -26,7 +26,7 @@ class Iid:
 class Dirichlet:
     """Each class is divided over the hospitals in proportions drawn from Dirichlet(alpha).
 
-    Where a hospital got fewer than `SAMPLES_MIN`, it is given some of the largest, by lot.
+    A hospital with fewer than `SAMPLES_MIN` gets random patients of the largest one.
     """
 
     alpha: float
@@ -35,10 +35,10 @@ class Dirichlet:
 
 @dataclass(frozen=True, slots=True)
 class Quantity:
-    """Hospitals of unlike size: their parts of all patients are drawn from Dirichlet(alpha)."""
+    """Hospitals of different sizes: their shares of the patients follow Dirichlet(alpha)."""
 
     alpha: float
-    """Concentration, as of `Dirichlet`; the classes are alike everywhere."""
+    """The concentration, as in `Dirichlet`; all hospitals have the same class distribution."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +46,7 @@ class BySite:
     """Each site of the data is a hospital, in the order of the sites."""
 
     wards: int = 1
-    """Into how many hospitals of alike patients each site is cut."""
+    """The number of IID hospitals into which each site is split."""
 
 
 Partition = Iid | Dirichlet | Quantity | BySite
@@ -114,7 +114,7 @@ def _cut(units: Rows, count: int, alpha: float, generator: np.random.Generator) 
 def balanced(parts: list[Rows], generator: np.random.Generator) -> list[Rows]:
     """Give to each part that has fewer than `SAMPLES_MIN`, one by one, one of the largest.
 
-    There are enough for all, so that the largest always has one to spare. It is taken by lot: the
+    There are enough for all, so the largest always has one to spare. It is drawn at random: the
     largest keeps its proportions of classes on average.
     """
     held = [part.tolist() for part in parts]

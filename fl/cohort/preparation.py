@@ -15,7 +15,7 @@ from ..errors import DataError, SpecError
 from .dataset import Dataset, Features, Measurements, Rows
 
 DEVIATIONS_MAX: Final = 10.0
-"""What lies farther from the mean is taken for this far: no row can make a model overflow."""
+"""Values are clipped at this distance from the mean, so that no row makes a model overflow."""
 
 BLOCK_BYTES: Final = 2**22
 """Of features before they are scaled; they need more than afterwards."""
@@ -29,7 +29,7 @@ class Preparation:
     """Whether medians, means and deviations are those of G, or follow from the hospitals' counts,
     sums and sums of squares."""
     impute: Literal["median", "mean"] = "median"
-    """What stands for a missing number."""
+    """The statistic that replaces a missing number."""
     indicators: bool = True
     """Whether a column that has gaps gets another one that says where."""
     scale: bool = True
@@ -41,7 +41,7 @@ class Preparation:
 
 
 BY_G: Final = Preparation()
-"""What is done unless something else is asked for."""
+"""The default preparation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +54,7 @@ class _Column:
     category: int | None = None
     """The category that it is 1 for; 0 for all others."""
     instead: float | None = None
-    """What stands for a missing number."""
+    """The value that replaces a missing number."""
     says_missing: bool = False
     """Whether it is 1 where a number is missing, and 0 elsewhere."""
 
@@ -118,7 +118,7 @@ def fitted(dataset: Dataset, seen: Sequence[Rows], how: Preparation) -> Fitted:
     Args:
         dataset: The rows, as measured.
         seen: The rows that the parameters may depend on: those of G, or of each hospital.
-        how: What is done.
+        how: The preparation.
 
     Raises:
         DataError: A column has no value in any of them.

@@ -67,12 +67,12 @@ _PATIENTS: Final = (
 
 @dataclass(frozen=True, slots=True, eq=False)
 class InferredTable:
-    """What may be learned from a table, and how."""
+    """A proposed learning task for a table."""
 
     spec: TableSpec
-    """What its columns may be."""
+    """The proposed roles of its columns."""
     dataset: Dataset
-    """What is read so."""
+    """The data set that they give."""
     hospital_count: int | None
     """How many hospitals there are patients for; None where each site is one, 0 for none."""
     remarks: tuple[str, ...]
@@ -84,8 +84,8 @@ def proposed(table: Table, name: str, given: TableSpec, fractions: Fractions) ->
 
     Args:
         table: The table.
-        name: What the data set is called.
-        given: What is known already; a label without a name is to be found.
+        name: The name of the data set.
+        given: The declarations so far; a label without a name is searched for.
         fractions: How much of the data goes where.
 
     Raises:
@@ -112,7 +112,7 @@ def proposed(table: Table, name: str, given: TableSpec, fractions: Fractions) ->
 
 
 def _gaps_in(table: Table) -> Iterator[str]:
-    """Yield what stands for a missing value in some column; words that may be categories do not."""
+    """Yield the markers of missing values in any column, except words that may be categories."""
     for column in table.columns:
         words = _words(column)
         for text in words:

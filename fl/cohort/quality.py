@@ -13,7 +13,7 @@ from .dataset import Features
 
 
 def image_quality(features: Features) -> float:
-    """What part of the variance of images is no noise, from 0 to 1; 0 if any value is not finite.
+    """The share of the images' variance that is not noise, 0 to 1; 0 if a value is not finite.
 
     Args:
         features: float32[n, side * side].

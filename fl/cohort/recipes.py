@@ -28,7 +28,7 @@ HEART: Final = TableSpec(
     missing_where={"chol": ("0",), "trestbps": ("0",)},  # of a living patient neither is 0
     categories=("cp", "restecg", "slope", "thal"),
 )
-"""What they are: any degree of disease against none."""
+"""The classes: any degree of disease against none."""
 
 OASIS: Final = TableSpec(
     label="Group",

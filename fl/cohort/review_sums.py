@@ -41,7 +41,7 @@ class BlockSums:
 
 @dataclass(frozen=True, slots=True)
 class BlockDefects:
-    """What a review finds, each from 0 (nothing) to 1."""
+    """The findings of a review, each from 0 (none) to 1."""
 
     gaps: float
     outliers: float

@@ -32,8 +32,8 @@ def classes(
     """Return class indices and class names.
 
     Args:
-        tables: Where they stand.
-        spec: What is said of them.
+        tables: The tables that contain them.
+        spec: The declarations of the columns.
         places: The site of each row; None where nothing says it.
         site_names: The names of the sites.
 
@@ -153,9 +153,9 @@ def _complete(tables: Sequence[Table], name: str, spec: TableSpec, sure: Missing
     """Return the names in a column of which none may be missing.
 
     Args:
-        tables: Where it stands.
+        tables: The tables that contain it.
         name: The column.
-        spec: What is said of it.
+        spec: The declarations of the columns.
         sure: Names that are none of the usual words for a missing one, whatever they look like.
     """
     gaps = spec.gaps(name)
@@ -253,7 +253,7 @@ def _check_one_site(
 
 
 def _place(tables: Sequence[Table], row: int) -> tuple[Table, int]:
-    """Return in which table a row stands, and its number there."""
+    """Return the table of a row, and its number there."""
     for table in tables:
         if row < len(table):
             return table, row

@@ -1,7 +1,7 @@
 """Synthetic images from four scanners, with an exactly known optimal classifier.
 
 Tissue is a Gaussian field of known spectrum. Half of the patients have a lesion of known shape at a
-place that nobody knows. A scanner multiplies, shifts and adds noise. The likelihood ratio of "there
+place that is unknown. A scanner multiplies, shifts and adds noise. The likelihood ratio of "there
 is a lesion" is then a mean over all places, each a matched filter in coloured noise (Kay,
 "Fundamentals of statistical signal processing: detection theory", 1998): one Fourier transform
 gives them all. No model can be right more often.
@@ -37,7 +37,7 @@ _LOW_DOSE_SEPARATION: Final = 3.0
 
 
 class Scanner(NamedTuple):
-    """What a device makes of what it sees."""
+    """The distortion that a device applies to an image."""
 
     gain: float
     bias: float

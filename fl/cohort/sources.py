@@ -28,7 +28,7 @@ def read_described(
 
     Args:
         files: By site; of a single file the key says nothing.
-        spec: What the columns are; None for arrays and known data sets.
+        spec: The roles of the columns; None for arrays and known data sets.
 
     Raises:
         DataError: One sentence with the file, the line and the column of the first problem.
@@ -42,7 +42,7 @@ def read_described(
         spec = HEART if spec is None else replace(HEART, merge=spec.merge)
     if spec is None:
         raise DataError(f"{paths[0]}: name the label column")
-    from .columns import dataset_of  # Arrow loads here: whoever learns from no table needs it not
+    from .columns import dataset_of  # loads Arrow, which only tables need
 
     tables = {site: read_table(path, spec) for site, path in files.items()}
     return dataset_of(name, tables, spec), list(tables.values()), spec

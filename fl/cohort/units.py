@@ -20,13 +20,13 @@ class PatientGroups(NamedTuple):
     """The patients of a data set; where each has one row, patient and row have one number."""
 
     of_rows: Rows
-    """Whose each row is."""
+    """The patient of each row."""
     labels: Labels
-    """The class of each patient: the last of his classes."""
+    """The class of each patient: the last of their classes."""
     sites: Labels
     """Where he was."""
     reserved: Labels
-    """What the file keeps him for."""
+    """The set for which the file reserves each patient."""
 
 
 def units_of(dataset: Dataset) -> PatientGroups:

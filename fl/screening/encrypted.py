@@ -35,14 +35,14 @@ _HEADROOM: Final = 0.9
 
 @dataclass(frozen=True, slots=True)
 class ScorerShape:
-    """What everybody knows of a model: its size, and no weight."""
+    """The public description of a model: its size, and no weight."""
 
     feature_count: int
     """Features of a record."""
     unit_count: int
     """Squares that are added, and as many that are subtracted; 0 for a weighted sum."""
     scale: float
-    """What a result is multiplied by once it is opened."""
+    """The factor that is applied to a decrypted result."""
 
     @property
     def parameters(self) -> CkksParameters:
@@ -67,7 +67,7 @@ class ScorerShape:
 
 
 def form_of(scorer: Scorer) -> ScorerShape:
-    """Return what everybody may know of a scorer.
+    """Return the public description of a scorer.
 
     Raises:
         SpecError: The model is too large for one ciphertext.
@@ -130,7 +130,7 @@ def screen(
         evaluator: With the patient's keys for `ScorerShape.steps`, which open nothing.
         record: From `encrypt_record`.
         model: From `encrypt_model`.
-        chance: Hides what stands beside the result.
+        chance: Masks the slots next to the result.
 
     Raises:
         HomomorphicError: Something is malformed or of other parameters.

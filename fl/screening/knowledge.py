@@ -24,8 +24,8 @@ def readable(
 
     Args:
         parameters: Of the encryption.
-        held: Everything that somebody made or was handed.
-        truths: What is to stay hidden, float64[n] each, in the units of the ciphertexts.
+        held: Everything that a party has made or received.
+        truths: The secret values, float64[n] each, in the units of the ciphertexts.
     """
     found = {name for name, truth in truths.items() for each in held if truth.tobytes() in each}
     for key in _keys(parameters, held):

@@ -27,10 +27,10 @@ Floats = NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Scorer:
-    """What is computed under encryption."""
+    """The function that is computed under encryption."""
 
     plus: Floats
-    """float64[h, d + 1], the last column beside a feature that is always 1: a weighted sum if
+    """float64[h, d + 1], the last column for a feature that is always 1: a weighted sum if
     there is no `minus`, else sums whose squares are added."""
     minus: Floats | None = None
     """float64[h, d + 1]: sums whose squares are subtracted; None for a weighted sum."""
@@ -42,7 +42,7 @@ def scorer_of(spec: ModelSpec, weights: Weights, volunteers: Features) -> Scorer
     Args:
         spec: The model.
         weights: Its parameters.
-        volunteers: What it may be fitted on in clear, float32[n, d].
+        volunteers: The plaintext records that it may be fitted on, float32[n, d].
 
     Raises:
         SpecError: It has more than two classes or more than one hidden layer.
@@ -65,7 +65,7 @@ def scorer_of(spec: ModelSpec, weights: Weights, volunteers: Features) -> Scorer
 
 
 def scores(scorer: Scorer, features: Features) -> Floats:
-    """Return what screening computes, in clear: float64[n]."""
+    """Return the scores of a screening, computed in plaintext: float64[n]."""
     given = with_one(features)
     if scorer.minus is None:
         found: Floats = given @ scorer.plus[0]
@@ -85,7 +85,7 @@ def _squares(hidden: Floats, last: Floats, volunteers: Floats) -> Scorer:
     """Replace each ReLU by a parabola: a h^2 + b h + c = a (h + b / 2a)^2 + c - b^2 / 4a."""
     constant = last[-1]
     outputs = np.maximum(volunteers @ hidden.T, 0) @ last[:-1] + constant
-    weights = 1 / (1 + np.abs(outputs))  # near 0 a small error changes what a patient is told
+    weights = 1 / (1 + np.abs(outputs))  # near 0 a small error changes a patient's class
     rows = []
     for row, weight in zip(hidden, last[:-1], strict=True):
         curve, slope, offset = _parabola(volunteers @ row, weights)

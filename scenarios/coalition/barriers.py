@@ -28,7 +28,7 @@ Hosts = Sequence[tuple[Host, Hospital]]
 
 
 def is_over(segment: RunSegment, hosts: Hosts, awaited: Set[str]) -> bool:
-    """Whether all who are waited for stand at the barrier, and the ledger goes on."""
+    """Whether all awaited instances have reached the barrier, and the ledger has not ended."""
     states = [member.replica.state for host, member in hosts if host.instance in awaited]
     return bool(states) and all(each.height == segment.until and not each.ended for each in states)
 
@@ -43,10 +43,9 @@ def links_after(links: Links, barrier: Barrier | None) -> Links:
 def judge_again(
     hosts: Hosts, checker: InvariantChecker, recorder: Recorder, rounds: RoundNumbers
 ) -> None:
-    """Show the ledgers of a run that goes on to those who watch it, block by block.
+    """Pass the ledgers of a resumed run to its monitors, block by block.
 
-    What a hospital said and no ledger holds is forgotten: lies that were not recorded, updates that
-    nobody combined, what was sent.
+    Events that no ledger holds are lost: unrecorded violations, unused updates, and traffic.
     """
     replicas = [(host.instance, member.node, member.replica.blocks()) for host, member in hosts]
     states = {}

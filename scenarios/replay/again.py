@@ -28,7 +28,7 @@ _End = tuple[int | None, str | None]
 _NOTHING: _End = (None, None)
 _NO_LINE = "no line"
 _ENOUGH = 15
-"""What stops a replay that has gone far enough; as a signal would."""
+"""The signal number that stops a replay that has gone far enough."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,10 +47,10 @@ class ReplicaPair:
 
 @dataclass(frozen=True, slots=True)
 class Replay:
-    """What a replay found."""
+    """The result of a replay."""
 
     status: str
-    """What the run says of itself: ``finished``, ``interrupted`` …"""
+    """The status that the run reports: ``finished``, ``interrupted`` …"""
     replayed: bool
     """Whether it could be done at all."""
     whole: bool
@@ -66,11 +66,11 @@ class Replay:
     findings: tuple[Finding, ...]
     """Where blocks, or the inputs, differ."""
     unchecked: tuple[str, ...]
-    """What could not be compared, and why."""
+    """The parts that could not be compared, with reasons."""
 
     @property
     def differences(self) -> tuple[str, ...]:
-        """What differs, the first thing first; none where all is the same."""
+        """The differences, the earliest first."""
         found = tuple(str(each) for each in self.findings)
         trace = self.trace
         if trace is None:
@@ -86,7 +86,7 @@ class Replay:
 
     @property
     def exit_status(self) -> int:
-        """0 the same, 1 not, 3 where it cannot be told of all."""
+        """0 if all is equal, 1 if something differs, 3 if not all could be compared."""
         if self.differences:
             return 1
         return 3 if self.unchecked or not self.replayed else 0

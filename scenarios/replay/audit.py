@@ -29,7 +29,7 @@ class ChainReplicas:
     chain_id: Digest
     """Core hash of the genesis."""
     genesis: Genesis
-    """What it says."""
+    """Its content."""
     replicas: list[Path] = field(default_factory=list)
     """Their folders."""
 
@@ -43,7 +43,7 @@ def audit_by_replay(
 ) -> ReplayReport:
     """Judge every candidate of a run again and, at level L5, run it again.
 
-    Nothing is written into the run. What the levels below find is not looked for again: an audit
+    Nothing is written into the run. The checks of the lower levels are not repeated: an audit
     at these levels is `ledger.audit.audit_run` and this.
 
     Args:

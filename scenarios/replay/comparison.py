@@ -34,7 +34,7 @@ class ComparisonRow:
     """One thing, of every run."""
 
     name: str
-    """What it is."""
+    """The quantity that is compared."""
     unit: Unit
     """How its values are to be read."""
     values: tuple[Value, ...]
@@ -110,7 +110,7 @@ def _scenario(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
 
 
 def _flat(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield what stands in mappings, by its dotted path; what is empty does not stand there."""
+    """Yield the non-empty values of nested mappings, by their dotted paths."""
     if isinstance(tree, Mapping):
         for key, value in tree.items():
             yield from _flat(value, f"{path}.{key}" if path else str(key))
@@ -217,7 +217,7 @@ _MESSAGES: tuple[tuple[str, str, Unit, Better | None], ...] = (
 def _stages(
     runs: Sequence[RunResult], kind: str, column: str, unit: Unit
 ) -> Iterator[ComparisonRow]:
-    """What each stage took, of all hospitals together."""
+    """The cost of each stage, summed over the hospitals."""
 
     def summed(run: RunResult) -> Any:
         stages = run.stages[run.stages["kind"] == kind]
@@ -230,7 +230,7 @@ def _stages(
 
 
 def _table(run: RunResult, read: Callable[[RunResult], Any]) -> Any:
-    """What a run's tables say; None of a run that never came to write them.
+    """Read from a run's tables; None if the run did not write them.
 
     Raises:
         ReportError: When a table is missing or damaged that should be there.

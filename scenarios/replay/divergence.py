@@ -20,9 +20,9 @@ class Divergence:
     field: str
     """Its path in the encoded core, such as ``body.candidate.model.tensors``."""
     first: str
-    """What stands in the first core."""
+    """The value in the first core."""
     second: str
-    """What stands in the second."""
+    """The value in the second."""
 
     def __str__(self) -> str:
         return f"{self.field} is {self.first} in the first, {self.second} in the second"
@@ -34,7 +34,7 @@ def first_divergence(first: Core, second: Core) -> Divergence | None:
 
 
 def trained_otherwise(first: Body, second: Body) -> tuple[NodeId, ...]:
-    """Whose updates differ between two models that the same hospitals made of the same one."""
+    """The authors whose updates differ between two models with the same base and authors."""
     match first, second:
         case ModelCandidate(), ModelCandidate() if first.base == second.base:
             pairs = zip(first.updates, second.updates, strict=False)
@@ -60,7 +60,7 @@ def _compare(first: Value, second: Value, path: tuple[str, ...]) -> Divergence |
 
 
 def _entries(value: Value) -> list[tuple[str, Value]]:
-    """What is inside a map or a list, by key or number."""
+    """The items of a map or a list, by key or number."""
     if isinstance(value, Mapping):
         return list(value.items())
     if isinstance(value, Sequence) and not isinstance(value, bytes | str):

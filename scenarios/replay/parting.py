@@ -13,10 +13,10 @@ from .divergence import Divergence, first_divergence
 
 @dataclass(frozen=True, slots=True)
 class ReplicaDivergence:
-    """How two replicas go on together, and where they part."""
+    """The common prefix of two replicas, and the place where they diverge."""
 
     replica: str
-    """Whose replicas were compared."""
+    """The owners of the two replicas."""
     common_height: int
     """The last height at which they hold the same block; -1 where they share no genesis."""
     height: int | None

@@ -36,16 +36,16 @@ class ReplayReport:
     """The result of an audit by replay."""
 
     findings: tuple[Finding, ...]
-    """What is wrong, in the order found; at most `FINDING_COUNT_MAX` of one replica."""
+    """The findings in order; at most `FINDING_COUNT_MAX` per replica."""
     unchecked: tuple[str, ...]
-    """What could not be checked and why, in sentences: no fault, and no proof of soundness."""
+    """The checks that could not be made, with reasons. They show neither fault nor soundness."""
     counters: ReplayCounters
     """How much was checked."""
 
 
 @dataclass(slots=True)
 class ReplayReportBuilder:
-    """Collects a report while an audit goes on."""
+    """Collects a report during an audit."""
 
     counters: ReplayCounters = field(default_factory=ReplayCounters)
     """How much was checked so far."""
@@ -68,12 +68,12 @@ class ReplayReportBuilder:
 
         Args:
             level: The level that saw it.
-            violation: What is wrong.
+            violation: The violation.
             node: The replica, by the name of its folder; None for what replicas share.
             height: Height of the block, where there is one.
             file: The file, relative to the run.
             offset: Where in it, in bytes.
-            culprits: Who signed what is false.
+            culprits: The signers of the false statement.
         """
         self._found[node] = self._found.get(node, 0) + 1
         if self._found[node] <= FINDING_COUNT_MAX:
@@ -87,5 +87,5 @@ class ReplayReportBuilder:
         self._unchecked[sentence] = None
 
     def report(self) -> ReplayReport:
-        """What was collected."""
+        """The report so far."""
         return ReplayReport(tuple(self._findings), tuple(self._unchecked), self.counters)

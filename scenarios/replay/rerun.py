@@ -51,8 +51,8 @@ def replayed(
     """Run again what these inputs give; the directory is gone when this is left.
 
     Args:
-        inputs: What the run started from.
-        progress: Told the height that the replay has reached, and the last.
+        inputs: The inputs of the run.
+        progress: Receives the height that the replay has reached, and the last.
         stopped: Asked whether it has gone far enough.
         follower: Looks on.
 

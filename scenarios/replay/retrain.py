@@ -1,7 +1,7 @@
 """Level L5: repeats each training from the committed records alone, without the scenario's faults.
 
-A difference is a finding of this auditor. No signature proves it to somebody without the data, so
-it convicts nobody. It does not tell withdrawn patients from poisoning or from other records.
+A difference is a finding of this auditor. No signature proves it to others without the data, so it
+is no conviction. It does not distinguish withdrawn patients from poisoning or from other records.
 """
 
 from collections.abc import Iterator, Sequence

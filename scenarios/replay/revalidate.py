@@ -51,7 +51,7 @@ from .validation_cache import Bars, ValidationCache
 
 @dataclass(frozen=True, slots=True)
 class Assessment:
-    """What a verdict says of its candidate."""
+    """The content of a verdict."""
 
     accept: bool
     """The judgement."""
@@ -66,7 +66,7 @@ class Assessment:
 
 
 _ABSENT = Assessment(accept=False, reason=REASON_DEADLINE)
-"""What is said of a candidate that did not come in time."""
+"""The verdict on a candidate that did not arrive in time."""
 
 
 def revalidate(
@@ -84,10 +84,10 @@ def revalidate(
     Args:
         run: The run.
         replicas: The ledger directories of replicas with the genesis of ``inputs``.
-        inputs: What the run started from.
+        inputs: The inputs of the run.
         tally: Added to.
-        progress: Told how many bytes of ledger were read, and of how many.
-        law: Whom the chain may convict.
+        progress: Receives the bytes of ledger that were read, and their total.
+        law: The hospitals that the chain may convict.
     """
     blobs = BlobStore(run / BLOBS_FOLDER)
     cache = ValidationCache(inputs.judges, inputs.coalition.plan, blobs)
@@ -208,7 +208,7 @@ class _Replica:
     def _expected(
         self, step: ChainStep, before: ChainState, seal: VerdictSeal
     ) -> Assessment | None:
-        """What the signer should have said; None where that cannot be told from the run."""
+        """The correct verdict of the signer; None if the run does not determine it."""
         if seal.candidate == NO_CANDIDATE:
             return _ABSENT
         body = step.block.core.body
@@ -262,7 +262,7 @@ class _Replica:
         found: str,
         said: tuple[NodeId, type[Statement]] | None = None,
     ) -> None:
-        """Report what differs; whoever said it is convicted if it has signed that."""
+        """Report a difference, and convict the hospital if it has signed the verdict."""
         self._tally.find(
             "L4",
             Violation(code, expected, found),

@@ -18,13 +18,13 @@ from ..runs.walk import ChainStep
 
 
 class Signers:
-    """Follows a replica, beside the others that begin with its genesis."""
+    """Follows a replica, together with the others that have its genesis."""
 
     def __init__(self, law: ConvictionScope, others: Mapping[str, "Signers"]) -> None:
         """Start.
 
         Args:
-            law: Whom the chain may convict.
+            law: The hospitals that the chain may convict.
             others: The same of each replica, by the name of its folder.
         """
         self._law = law

@@ -59,7 +59,7 @@ Kind = Literal[
     "read-write",
     "reviews",
 ]
-"""What happens in a moment."""
+"""The kinds of event."""
 MAIN: tuple[Kind, ...] = (
     "judges",
     "proposes",
@@ -77,7 +77,7 @@ MAIN: tuple[Kind, ...] = (
     "read-write",
     "reviews",
 )
-"""What a summary shows."""
+"""The events that a summary shows."""
 
 _OF_TRACE: Mapping[str, Kind] = {
     "deliver": "arrives",
@@ -97,7 +97,7 @@ _OF_TRACE: Mapping[str, Kind] = {
 }
 """Events of a trace; all others are statements that the hospital makes."""
 _STATED = ("slot", "value")
-"""What tells the decision of a node from its statement of the same name, which says more."""
+"""Distinguishes a node's decision from its statement of the same name, which has more fields."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +111,7 @@ class Moment:
     slot: int
     """The slot that was open there, or the one decided last."""
     kind: Kind
-    """What happened."""
+    """The kind of event."""
     words: Mapping[str, Word]
     """The rest: who, what, why; scores in millionths, digests by their beginnings."""
     line: int | None = None
@@ -129,14 +129,14 @@ class Timeline:
     main_only: bool = False
     """Whether to keep what a summary shows and nothing else."""
     moments: list[Moment] = field(default_factory=list)
-    """What was kept, in the order in which it happened."""
+    """The collected events, in the order of time."""
     _slots: dict[str, int] = field(default_factory=dict)
     _heights: dict[str, int] = field(default_factory=dict)
     _line: int = 0
 
     @property
     def complete(self) -> bool:
-        """Whether everybody who is told of has recorded the last slot."""
+        """Whether all selected hospitals have recorded the last slot."""
         if self.until is None:
             return False
         return all(self._heights.get(each, -1) >= self.until for each in self.instances)
@@ -204,7 +204,7 @@ def _input(event: Input) -> tuple[Kind, dict[str, Word]]:
 
 
 def _asked(outputs: tuple[Output, ...]) -> Iterator[tuple[Kind, dict[str, Word]]]:
-    """What a node wants that no trace line shows."""
+    """The outputs of a node that no trace line shows."""
     for output in outputs:
         match output:
             case SetTimer(timer=timer, delay_us=delay_us):
@@ -214,4 +214,4 @@ def _asked(outputs: tuple[Output, ...]) -> Iterator[tuple[Kind, dict[str, Word]]
             case AskValidation(candidate=candidate):
                 yield "asked to judge", {"candidate": short(candidate)}
             case Record() | Broadcast() | Externalize() | Accuse() | Reject():
-                pass  # stands in the trace, when it is carried out
+                pass  # the trace shows it when it is carried out

@@ -20,14 +20,14 @@ class TraceDivergence:
     line: int
     """Number of the line, from 1."""
     recorded: str | None
-    """What stands there in the run; None where its trace has ended."""
+    """The line in the run; None if its trace has ended."""
     replayed: str | None
-    """What stands there in the replay; None where its trace has ended."""
+    """The line in the replay; None if its trace has ended."""
 
 
 @dataclass(frozen=True, slots=True)
 class TraceComparison:
-    """What comparing two traces gave."""
+    """The result of comparing two traces."""
 
     line_count: int
     """Lines that are the same, from the first on."""

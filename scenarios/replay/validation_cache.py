@@ -23,7 +23,7 @@ from ..coalition.learning.plan import TrainingPlan
 from ..coalition.learning.triggers import guarded
 
 Bars = Mapping[NodeId, AcceptanceThreshold]
-"""What a candidate is measured against, by hospital."""
+"""The acceptance thresholds, by hospital."""
 
 
 class ValidationCache:
@@ -48,7 +48,7 @@ class ValidationCache:
         return dict.fromkeys(self._judges, FIRST_BAR)
 
     def forget(self) -> None:
-        """Drop all answers: the replicas go on to the next height."""
+        """Drop all answers, because the replicas advance to the next height."""
         for answers in (self._files, self._scores, self._validations, self._raised):
             answers.clear()
 
@@ -111,7 +111,7 @@ class ValidationCache:
     def validation(
         self, node: NodeId, candidate: ModelCandidate, bar: AcceptanceThreshold
     ) -> Validation:
-        """What a hospital with this bar says of a candidate.
+        """The verdict on a candidate of a hospital with this threshold.
 
         Raises:
             BlobError: When the file cannot be read.

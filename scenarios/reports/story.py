@@ -97,7 +97,7 @@ def _when(run: RunResult, slots: Sequence[int]) -> str:
 
 
 def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") -> str:
-    """What became of some poisoned updates."""
+    """The outcome of some poisoned updates."""
     refused, accepted = fates.count("rejected"), fates.count("accepted")
     if refused == len(fates):
         subject = {1: "it was", 2: "both were"}.get(refused, f"all {refused} were")

@@ -31,4 +31,4 @@ __all__ = [
 ]
 
 RUNS_FOLDER: Final = Path("runs")
-"""Where runs go unless somebody says where."""
+"""The default folder of runs."""

@@ -24,17 +24,17 @@ from . import RUNS_FOLDER
 from .summary import Summary
 
 ANCHOR_SUFFIX: Final = ".anchor.json"
-"""What is put behind the name of a run."""
+"""The suffix after the name of a run."""
 ANCHORS_FOLDER: Final = "anchors"
 """Holds the anchors of the runs in `RUNS_FOLDER`, where everything is a run."""
 ANCHORS_MAX: Final = 1000
-"""Anchors of one name, each of a run that stood there before."""
+"""The most anchors of one name, each of an earlier run in the same place."""
 
 
 def keep_anchor(run: Path, facts: Summary) -> Path | None:
     """Write the anchor of a run that has just ended; None where there cannot be one.
 
-    It stands beside the run; those of the runs in ``runs`` are in ``anchors`` beside that.
+    It is next to the run; for runs in ``runs``, it is in the sibling folder ``anchors``.
     """
     ends = facts.replicas or {}
 
@@ -66,7 +66,7 @@ def _places(run: Path) -> Iterator[Path]:
 
 
 def anchor_of(run: Path) -> Anchor:
-    """What there is to keep of a run: the newest signed heads of its replicas.
+    """The anchor of a run: the newest checkpoints of its replicas.
 
     Raises:
         StoreError: When there is none, or it cannot be read.

@@ -47,7 +47,7 @@ def _digest(text: str) -> Digest:
 
 
 def write_evidence(report: AuditReport, folder: Path) -> list[str]:
-    """Write what convicts somebody; an audit never writes into the run unless it is told to."""
+    """Write evidence files; an audit writes into the run only on request."""
     found = {folder / f"{name}.cbor": each for name, each in sorted(report.evidence.items())}
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -82,7 +82,7 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
 
 
 def _earlier(path: Path) -> Anchor | None:
-    """The anchor that the run left beside itself, which a newer one of the same run replaces."""
+    """The anchor next to the run, which a newer one of the same run replaces."""
     try:
         return parse_anchor(read_regular(path, ANCHOR_SIZE_MAX))
     except (OSError, AnchorError):

@@ -1,4 +1,4 @@
-"""What a run reports of its adaptive bound and its search for a poisoner."""
+"""The results of a run's adaptive bound and of its search for a poisoner."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

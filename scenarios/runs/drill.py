@@ -1,4 +1,4 @@
-"""What a run reports of its recalls and of read-only operation; `drill_measures` measures it."""
+"""The results of a run's recalls and read-only periods; `drill_measures` measures them."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -142,7 +142,7 @@ def with_names(frame: pd.DataFrame, roles: Mapping[str, str | None]) -> pd.DataF
     """Return a frame whose columns have one name each, as text; a role may be that of its index.
 
     Raises:
-        ScenarioError: A name stands there twice, or there is no column for a role.
+        ScenarioError: A name occurs twice, or there is no column for a role.
     """
     given: object = frame  # callers in notebooks are not type-checked
     if not isinstance(given, pd.DataFrame):
@@ -161,7 +161,7 @@ def with_names(frame: pd.DataFrame, roles: Mapping[str, str | None]) -> pd.DataF
 
 
 def _is_text(column: "pd.Series[Any]") -> bool:
-    """Whether a column holds text that nobody called categories.
+    """Whether a column holds text that is not declared as categories.
 
     Raises:
         ScenarioError: It holds dates or spans of time.

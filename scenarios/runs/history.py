@@ -32,16 +32,16 @@ from .walk import Broken, walk
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A block as it stands in a replica."""
+    """A block of a replica."""
 
     block: Block
     """The block."""
     core_hash: Digest
     """Its core hash."""
     record: StoredRecord
-    """Where it stands."""
+    """Its place."""
     norm: NormRule | None
-    """What the genesis of its replica requires to be proven of every update."""
+    """The norm rule in the genesis of its replica."""
 
 
 def replica_directory(run: Path, replica: str | None) -> Path:
@@ -107,7 +107,7 @@ def covering_checkpoint(directory: Path, height: int) -> Note:
 
 @dataclass(frozen=True, slots=True)
 class ModelAt:
-    """A model that was in force at some time."""
+    """A model that was current at some time."""
 
     model: AcceptedModel
     """The model."""
@@ -116,7 +116,7 @@ class ModelAt:
     withdrawn_at: int | None
     """Height of the record by which it was withdrawn later, if it was."""
     affected: tuple[NodeId, ...]
-    """Whose updates were withdrawn with it, sorted."""
+    """The authors of the updates that were withdrawn with it, sorted."""
 
 
 def model_at(directory: Path, when: str) -> ModelAt:
@@ -162,7 +162,7 @@ class Rated:
 
     @property
     def mean(self) -> int:
-        """The mean of the opinions: each liar moves it."""
+        """The mean of the opinions, which every dishonest expert can move."""
         return round(mean(self.ratings.values()))
 
     @property

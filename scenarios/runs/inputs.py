@@ -40,10 +40,10 @@ class IncomparableError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class RunInputs:
-    """What a run started from."""
+    """The inputs of a run."""
 
     scenario: Scenario
-    """What was asked for."""
+    """Its scenario."""
     coalition: Coalition
     """The coalition founded on it again."""
 

@@ -76,7 +76,7 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
 
     Raises:
         DataError: The data cannot be read.
-        MisfitError: The model is code that nobody has allowed to run.
+        MisfitError: The model is code that the user has not allowed.
         ReportError: The data of the run are not here, or the ledger does not reach the height.
     """
     from tclearn.fl.model import as_module, from_bytes, spec_of

@@ -1,4 +1,4 @@
-"""What a run and its ledger say about norm proofs.
+"""The results of norm proofs, from a run and its ledger.
 
 A proof bounds the length of an update and says nothing of its direction: poisoned updates are
 proven, too. Output therefore names the bound and never says "proven" alone.
@@ -60,7 +60,7 @@ def count_proofs(outcome: "Outcome", norm_bound: float) -> NormProofs:
 
 
 def proven_words(norm_bound: float) -> str:
-    """What a valid proof says of an update."""
+    """The guarantee of a valid proof."""
     return f"norm at most {norm_bound:g}, proven"
 
 

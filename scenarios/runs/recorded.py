@@ -34,7 +34,7 @@ from ..scenario.yaml_places import as_yaml, dotted
 
 
 def packed(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, bytes]]:
-    """Return a scenario as it stands in the directory of a run, and the files that go with it.
+    """Return a scenario as it is stored in a run's directory, and the files that go with it.
 
     Raises:
         BlobError: The data cannot be read.
@@ -123,7 +123,7 @@ def with_data(scenario: Scenario, run: Path, given: Path | None) -> Scenario | N
         The scenario with the place of the file, or None if it was not found.
 
     Raises:
-        ScenarioError: What the user gave is another file.
+        ScenarioError: The user gave another file.
     """
     data = scenario.data
     if not data.digests:
@@ -143,7 +143,7 @@ def _found(file: Path, wanted: str, run: Path, given: Path | None) -> Path | Non
     """Find one file by its digest; where the user names a folder, in there.
 
     Raises:
-        ScenarioError: What the user gave is another file.
+        ScenarioError: The user gave another file.
     """
     if given is None:
         return next((each for each in _places(file, run) if _digest_of(each) == wanted), None)

@@ -1,4 +1,4 @@
-"""What a run with arrivals or withdrawals reports of them. `record_scores` measures it."""
+"""The results of a run's arrivals and withdrawals; `record_scores` measures them."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -33,7 +33,7 @@ LINE_SIZE_MAX = 2**20
 
 
 class RunResult(Displayable):
-    """What one run left; a table is read when it is first asked for.
+    """The results of one run; a table is read on first use.
 
     The tables and their columns are described in ``docs/outputs.md``. Scores are in millionths,
     times in simulated microseconds, sizes in bytes; a gap is a missing value. Columns that end with
@@ -68,7 +68,7 @@ class RunResult(Displayable):
 
     @property
     def scenario(self) -> Scenario:
-        """What was asked for, every default spelled out.
+        """The scenario, with every default spelled out.
 
         Raises:
             ReportError: The file of the run is damaged.
@@ -103,7 +103,7 @@ class RunResult(Displayable):
 
     @property
     def updates(self) -> "pd.DataFrame":
-        """One row per update that was handed in: its norm, whether it was poisoned, its fate."""
+        """One row per submitted update: its norm, whether it was poisoned, and its outcome."""
         return self._table("updates")
 
     @property
@@ -122,9 +122,9 @@ class RunResult(Displayable):
         return self._table("stages")
 
     def scores(self, on: Literal["global", "local"]) -> "pd.DataFrame":
-        """What each hospital measured: a row per judged round, a column per hospital; millionths.
+        """The measured scores in millionths: a row per validated round, a column per hospital.
 
-        A gap is a score that a hospital did not come to measure.
+        A gap is a score that a hospital did not measure.
 
         Args:
             on: ``global`` for G, ``local`` for each hospital's own L.

@@ -17,7 +17,7 @@ from .summary import read_summary
 
 
 def inputs_to_go_on(run: Path, data: Path | None) -> RunInputs:
-    """Return what a run started from, if the same program can go on with it here.
+    """Return the inputs of a run, if this installation can resume it.
 
     Raises:
         ReportError: There is no such run.

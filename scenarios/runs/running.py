@@ -59,7 +59,7 @@ if TYPE_CHECKING:
     from .inputs import RunInputs
 
 Progress = Callable[["RoundRow"], None]
-"""Told of each height as the first hospital records it."""
+"""Receives each height as the first hospital records it."""
 
 
 class StopSource(Protocol):
@@ -105,14 +105,14 @@ def run(
     stopping: Stopping = _never,
     repeat: str | None = None,
 ) -> RunResult:
-    """Carry out a scenario, and keep what comes of it in a new directory.
+    """Run a scenario, and store its results in a new directory.
 
     Args:
-        scenario: What to run.
+        scenario: The scenario.
         out: The directory; by default one below `RUNS_FOLDER`, named after the scenario.
-        progress: Told of each height.
+        progress: Receives each height.
         stopping: How it is asked to stop.
-        repeat: The command that gives the same run again, for whoever reads ``run.json``; by
+        repeat: The command that repeats the run, which is stored in ``run.json``; by
             default the one that runs the scenario of the directory.
 
     Raises:
@@ -120,7 +120,7 @@ def run(
         ScenarioError: The scenario does not fit its data, or a file of it cannot be read.
         StoreError: The directory holds something, or cannot be written.
     """
-    # torch takes seconds to load: whoever imports this module may have a faulty scenario.
+    # torch takes seconds to load, and errors in a scenario should be reported before that.
     from ..coalition.founding import found
 
     made_by = provenance()
@@ -162,14 +162,14 @@ def resume(
 
     Args:
         out: Its directory.
-        progress: Told of each height.
+        progress: Receives each height.
         stopping: How it is asked to stop.
         data: The data that it learns from, if they have moved.
 
     Raises:
         ReportError: There is no such run.
         ScenarioError: The data are others.
-        StoreError: It cannot go on: it has ended, it has no barrier, or other versions made it.
+        StoreError: The run has ended, has no barrier, or was made by other versions.
     """
     from .resuming import inputs_to_go_on
 
@@ -255,7 +255,7 @@ def _with_measurements(
 
 
 def _screened(scenario: Scenario, coalition: "Coalition", outcome: "Outcome") -> "Screening | None":
-    """What screening the test set with the accepted model gives, if the scenario asks for it."""
+    """Screen the test set with the accepted model, if the scenario asks for it."""
     if scenario.screening is None or outcome.stopped_by is not None:
         return None
     from ..screening.trial import screen_test_set
@@ -285,7 +285,7 @@ def _failure_recorded(directory: RunDirectory, beginning: Summary) -> Iterator[N
 
 
 def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" = None) -> Summary:
-    """What is known when a run has stopped."""
+    """The summary of a run that has stopped."""
     found, given_away = outcome.on_test, outcome.given_away
     return replace(
         beginning,

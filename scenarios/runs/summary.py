@@ -25,9 +25,9 @@ from .norm_proofs import NormProofs
 from .records import RecordsResult
 
 RUNNING: Final = "running"
-"""The status of a run that goes on, or was killed."""
+"""The status of a run that is in progress, or was killed."""
 FAILED: Final = "failed"
-"""The status of a run that could not go on."""
+"""The status of a run that ended with an error."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +52,7 @@ class ReplicaEnd:
 
 @dataclass(frozen=True, slots=True)
 class InvariantResult:
-    """What became of an invariant."""
+    """The status of an invariant."""
 
     verdict: str
     """``held``, ``violated`` or ``undecided``."""
@@ -106,7 +106,7 @@ class PrivacySummary:
     weak_delta: tuple[str, ...] = ()
     """Hospitals with 1 / delta patients or more."""
     not_covered: tuple[str, ...] = ("G and L",)
-    """What else depends on patients."""
+    """Other outputs that depend on patients."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,7 +123,7 @@ class WireBytes:
 
 @dataclass(frozen=True, slots=True)
 class Cheats:
-    """What one malicious member achieved against a joint key, in a round after the run."""
+    """The success of one malicious member against a threshold key, in a round after the run."""
 
     honest_updates: int
     """Updates of the other hospitals in that round."""
@@ -135,7 +135,7 @@ class Cheats:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Summary:
-    """One run. What it does not say is None: a run that goes on does not know how it ends."""
+    """One run. Unknown values are None, such as the results of a run that is in progress."""
 
     status: str
     """``running``, ``failed``, or why it stopped: `scenarios.runtime.findings.Ending`."""
@@ -162,7 +162,7 @@ class Summary:
     as_expected: bool | None = None
     """Whether every invariant came out as the scenario's author expects."""
     verdicts: Mapping[str, InvariantResult] = field(default_factory=dict)
-    """What became of each invariant; none until the run stops."""
+    """The status of each invariant; empty until the run stops."""
     accepted: int | None = None
     """Models accepted."""
     rejected: int | None = None
@@ -176,11 +176,11 @@ class Summary:
     test_score: Mapping[str, int] | None = None
     """On T, in millionths: of the coalition's model, and of models trained without one."""
     test_recalls: Mapping[str, int] | None = None
-    """What part of each class the coalition's model recognises on T, in millionths."""
+    """The model's recall of each class on T, in millionths."""
     certified: Mapping[str, int] | None = None
-    """By a number of hospitals, what part of T is told right whatever they handed in last."""
+    """By number of hospitals, the share of T that is correct for any last updates of theirs."""
     trigger_success: int | None = None
-    """What part of the patients whom a backdoor is about it gets its way with, in millionths."""
+    """The success rate of a backdoor on the patients that it targets, in millionths."""
     drill: Drill | None = None
     """The recalls, if hospitals examine accepted models."""
     read_only: tuple[ReadOnlyPeriod, ...] | None = None
@@ -188,13 +188,13 @@ class Summary:
     bounds: tuple[float, ...] | None = None
     """The adaptive norm bound in each round."""
     search: SearchResult | None = None
-    """What the search for a poisoner did."""
+    """The result of the search for a poisoner."""
     privacy: PrivacySummary | None = None
-    """What updates say of patients, where they are noised."""
+    """The privacy loss, if updates are noised."""
     accused: Mapping[str, int] | None = None
     """By node, how many of its lies its own signatures prove."""
     suspected: Mapping[str, tuple[str, ...]] | None = None
-    """Who is suspected of false parts of decryptions, and by whom."""
+    """The hospitals suspected of false decryption shares, with those that suspect them."""
     quarantined_honest: tuple[str, ...] | None = None
     """Hospitals that were quarantined though they neither lied nor poisoned."""
     simulated_us: int | None = None
@@ -208,15 +208,15 @@ class Summary:
     screening: Screening | None = None
     """How screening the test set went, where the scenario asks for it."""
     dosing: DosingYardsticks | None = None
-    """What a dosing policy is compared with."""
+    """The baselines of a dosing policy."""
     wire: WireBytes | None = None
-    """What an outsider reads, if the transport is encrypted."""
+    """The traffic that an outsider can read, if the transport is encrypted."""
     cheats: Cheats | None = None
     """The cheats that a joint key cannot stop, if the run has one."""
     records: RecordsResult | None = None
-    """What arrivals gained and unlearning cost, if the scenario has either."""
+    """The gain from arrivals and the cost of unlearning, if the scenario has either."""
     resumed_at: tuple[int, ...] | None = None
-    """Heights from which it went on after it had been stopped."""
+    """The heights from which it was resumed."""
 
     @property
     def unexpected(self) -> Mapping[str, InvariantResult]:
@@ -225,7 +225,7 @@ class Summary:
 
     @property
     def beginning(self) -> "Summary":
-        """What was known of it before its first round."""
+        """The summary before the first round."""
         return Summary(
             status=RUNNING,
             scenario=self.scenario,
@@ -239,7 +239,7 @@ class Summary:
         )
 
     def as_json(self) -> dict[str, Any]:
-        """Return it as ``run.json`` has it; what is not known is left out, but for the replicas."""
+        """Return the content of ``run.json``; unknown values are omitted, except the replicas."""
         stated = json.loads(json.dumps(asdict(self)))  # which has lists, and no tuples
         stated["verdicts"] = stated["verdicts"] or None
         return {

@@ -30,7 +30,7 @@ class ChainStep:
     after: ChainState
     """The chain after it."""
     file: Path
-    """The segment it stands in."""
+    """The segment that contains it."""
     offset: int
     """Where in it, in bytes."""
     size_bytes: int
@@ -39,7 +39,7 @@ class ChainStep:
 
 @dataclass(frozen=True, slots=True)
 class Broken:
-    """The end of a walk that could not go on: nothing behind it can be placed."""
+    """The fault that ends a walk: no later block can be placed."""
 
     height: int
     """Height of the block that is not sound."""

@@ -54,9 +54,9 @@ class WireFrame:
     receivers: tuple[str, ...]
     """Those that it went to."""
     body: bytes
-    """The message: in clear, or sealed once for all receivers."""
+    """The message: in plaintext, or encrypted once for all receivers."""
     records: tuple[bytes, ...]
-    """For each receiver what opens the message; empty where it is in clear."""
+    """The wrapped key for each receiver; empty for a plaintext message."""
 
     @property
     def size(self) -> int:
@@ -69,7 +69,7 @@ class Exchange:
     """The handshake of a session, as it was on the wire."""
 
     link: Link
-    """Whose session."""
+    """The owner of the session."""
     offered: bytes
     """The first message."""
     answered: bytes
@@ -88,7 +88,7 @@ class Wiretap:
             seed: The scenario's.
             chain: The coalition.
             keys: The voting keys of the hospitals, which sign handshakes.
-            suite: What messages are sealed by; None where they are not.
+            suite: The cipher suite of the messages; None for plaintext.
         """
         self.frames: list[WireFrame] = []
         """In the order in which they were sent."""
@@ -102,7 +102,7 @@ class Wiretap:
     def stepped(
         self, instance: str, time_us: int, event: Input, outputs: tuple[Output, ...]
     ) -> None:
-        """What happens inside a hospital is not on the wire."""
+        """Ignore events inside a hospital: they are not on the wire."""
 
     def traced(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
         """Nor is what a trace says."""
@@ -170,7 +170,7 @@ def readable(
     """Yield what an observer can read, each message with its frame.
 
     Args:
-        frames: What it hears.
+        frames: The recorded traffic.
         session: The keys that it has of the session of two instances, if any.
     """
     receivers: dict[tuple[str, str], Receiver | None] = {}

@@ -29,7 +29,7 @@ _BASELINES = {
     "local_with_global": "local + G",
     "pooled": "pooled",
 }
-"""What the baselines are trained on; local scores are means over the hospitals."""
+"""The training data of the baselines; local scores are means over the hospitals."""
 
 
 def overview(run: Path, facts: Summary) -> list[Part]:
@@ -56,7 +56,7 @@ def _judged(invariant: InvariantResult) -> str:
 
 
 def measured(facts: Summary) -> Iterator[tuple[str, str]]:
-    """What was measured, each under its name."""
+    """The measurements, each with its name."""
     if facts.global_score is not None:
         score = f"{percent(facts.global_score.first)} -> {percent(facts.global_score.final)}"
         yield "models", f"{facts.accepted} accepted, {facts.rejected} rejected; score on G {score}"
@@ -110,7 +110,7 @@ def secrecy_limit(scenario: Scenario) -> str | None:
 
 
 def cheat_rows(cheats: Cheats) -> Iterator[tuple[str, str]]:
-    """What one malicious member achieved after the run, each cheat under its name."""
+    """The success of one malicious member after the run, by name of the attack."""
     opened = f"{cheats.decrypted_updates} of {cheats.honest_updates} honest updates"
     yield (
         "cheat 1",

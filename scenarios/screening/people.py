@@ -32,13 +32,13 @@ class People:
     name: str
     """Where the rows come from."""
     volunteers: Samples
-    """Whom a model is trained on in clear."""
+    """The people on whom a model is trained in plaintext."""
     volunteer_visits: Rows
     """Which visit of its person each row is, from 0, int64[n]."""
     screened: Samples
-    """Who is screened under encryption."""
+    """The people who are screened under encryption."""
     persons: Rows
-    """Whose row it is, int64[m]: the visits of one stand in order."""
+    """The person of each row, int64[m]; each person's visits are in order."""
     rows: Rows
     """Which row of the data set it is, int64[m]."""
 
@@ -61,7 +61,7 @@ def read_cohort(name: str) -> Dataset:
 
 
 def people_of(dataset: Dataset, seed: int) -> People:
-    """Divide a cohort into volunteers and people to screen; nobody is in both.
+    """Divide a cohort into volunteers and people to screen, without overlap.
 
     Raises:
         DataError: There are too few.
@@ -91,7 +91,7 @@ def _visits(persons: Rows) -> Rows:
 
 
 def joined_table(dataset: Dataset, rows: Rows) -> bytes:
-    """Return the records of people who join a study, in clear: a table that a scenario can name."""
+    """Return the plaintext records of people who join a study, as a table for a scenario."""
     lines = [["patient", *dataset.feature_names, "class"]]
     persons = np.arange(len(dataset)) if dataset.patients is None else dataset.patients
     for row in rows:

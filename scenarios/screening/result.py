@@ -56,7 +56,7 @@ def _rate(wrong: int, count: int, what: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Screening:
-    """What came out."""
+    """The result of a screening."""
 
     patients: int
     """How many were screened."""
@@ -65,15 +65,15 @@ class Screening:
     auc_encrypted: float | None
     """The same of the opened scores."""
     same_class: float
-    """The share of patients who are told what the same arithmetic says in clear."""
+    """The share of patients who get the same class as by the same arithmetic in plaintext."""
     same_as_learned: float
-    """The share who are told what the learned model says: of a network, each ReLU is replaced."""
+    """The share who get the class of the trained model, whose ReLUs are not approximated."""
     worst_error: float
-    """The largest difference between a score and the same arithmetic in clear."""
+    """The largest difference between a score and the same arithmetic in plaintext."""
     costs: Costs
     """Of one patient."""
     sees: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """What each role can read of the first patient, by trying."""
+    """The values of the first patient that each role can read, found by trial."""
     diagnoses: Diagnoses | None = None
     """How often the result was wrong; None in runs of versions that did not count it."""
 

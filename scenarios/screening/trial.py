@@ -64,14 +64,14 @@ def screen_cohort(
     seed: int,
     advance: Callable[[], None] = lambda: None,
 ) -> Screening:
-    """Screen patients with a model that was learned in clear.
+    """Screen patients with a model that was trained in plaintext.
 
     Args:
         spec: The model.
         weights: Its parameters.
-        volunteers: What the model may be fitted on in clear, float32[n, d].
-        patients: Who is screened.
-        seed: Gives the random numbers that hide what stands beside a result.
+        volunteers: The plaintext records that the model may be fitted on, float32[n, d].
+        patients: The patients to screen.
+        seed: Gives the random numbers that mask the slots next to a result.
         advance: Called after each patient.
 
     Raises:
@@ -172,7 +172,7 @@ def _screened(
 def _sees(
     form: ScorerShape, scorer: Scorer, record: Features, score: float, held: _Held
 ) -> Mapping[str, tuple[str, ...]]:
-    """What each role can read, from the bytes that it made or was handed."""
+    """The values that each role can read from the bytes that it has made or received."""
     truths = {
         "record": with_one(record[None])[0],
         "model": packed_model(form, scorer),

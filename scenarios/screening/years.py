@@ -30,7 +30,7 @@ PERSONS: Final = 3
 
 @dataclass(frozen=True, slots=True)
 class Years:
-    """What came out."""
+    """The result of keeping vaults over the years."""
 
     persons: int
     """Vaults that were kept."""
@@ -39,9 +39,9 @@ class Years:
     results: int
     """Scores that were opened: for each model all visits so far."""
     same_class: float
-    """The share of them that say what the model says in clear."""
+    """The share of them that give the same class as the model in plaintext."""
     worst_error: float
-    """The largest difference between a score and the same arithmetic in clear."""
+    """The largest difference between a score and the same arithmetic in plaintext."""
     screening_ms: float
     """Processor time to apply a model to all visits of one person."""
     visit_bytes: int
@@ -49,7 +49,7 @@ class Years:
     model_bytes: int
     """One model."""
     cloud_reads: tuple[str, ...]
-    """What the cloud can read of the first person, by trying all that it was handed."""
+    """The values of the first person that the cloud can read, found by trial."""
     backup_opens: bool
     """Whether the backup of the first person's key opens the last result."""
     opens_without_key: bool
@@ -59,7 +59,7 @@ class Years:
 def keep_vaults(
     people: People, directory: Path, seed: int, advance: Callable[[], None] = lambda: None
 ) -> Years | None:
-    """Keep the vaults of some people who came more than once; None if nobody did.
+    """Keep the vaults of some people with several visits; None if there are no such people.
 
     Args:
         people: The cohort.
@@ -105,7 +105,7 @@ class _Year:
     found: Floats
     """The opened scores."""
     clear: Floats
-    """The same in clear."""
+    """The same in plaintext."""
     spent_ms: float
     """Of the cloud."""
 
@@ -144,7 +144,7 @@ def _terms(numbers: Floats) -> dict[Term, float]:
 
 
 def _cloud_reads(kept: _Kept, model: Scorer) -> frozenset[str]:
-    """What shows in all that the cloud was handed for one person, or computed."""
+    """The values that show in all that the cloud has received or computed for one person."""
     last, public = kept.years[-1], kept.vault.public_key
     held = [public.encryption, public.relinearisation, last.result.scores]
     held += dict(last.model.weights).values()

@@ -37,7 +37,7 @@ class Harm:
     good: AcceptedModel
     """The last good model."""
     evidence: RecallEvidence
-    """What was found."""
+    """The measurements behind it."""
 
 
 class Examination:

@@ -1,4 +1,4 @@
-"""Detects that somebody else signs updates with this hospital's key.
+"""Detects that a thief signs updates with this hospital's key.
 
 The hospital first has its key replaced, which stops the thief. Then it recalls the models with
 forged updates, and signs that with the new key.

@@ -52,18 +52,18 @@ from .unlearning import unlearning_request
 OPPOSED: Final = "opposed"
 """Reason of a verdict on a notice that this hospital votes against."""
 NO_LOSS: Final = "no-loss"
-"""Reason of a verdict on a way back from a model that this hospital finds good."""
+"""Reason of a verdict on a rollback from a model that this hospital finds good."""
 UNCONFIRMED: Final = "unconfirmed"
 """Reason of a verdict on a recall that this hospital can neither confirm nor trust."""
 UNHEARD: Final = "unheard"
-"""Reason of a verdict on a key that a notice brings, of which its hospital told nobody before."""
+"""Reason of a verdict on a new key that its hospital has not announced outside the ledger."""
 
 About = tuple[str, NodeId]
-"""What a notice does, and who asks for it."""
+"""The kind of a notice, and its author."""
 
 
 def about(notice: Notice) -> About | None:
-    """What a notice does, and who asks for it; None for what nobody asks for himself."""
+    """The kind and author of a notice; None for quarantines and evidence."""
     match notice:
         case MembershipNotice(action=action, node=node) if action is not Action.QUARANTINE:
             return action.value, node
@@ -80,7 +80,7 @@ def about(notice: Notice) -> About | None:
 
 
 class NoticePool:
-    """What one hospital asks for, and what others ask of it."""
+    """The open requests of one hospital, and those that it has received."""
 
     def __init__(self, mine: Incarnation) -> None:
         """Start with the scenario's requests that the ledger has not settled."""
@@ -129,7 +129,7 @@ class NoticePool:
         return self._lost_from is not None and state.round_count + 1 >= self._lost_from
 
     def _is_unheard(self, body: Body) -> bool:
-        """Whether somebody asks for a key that no member knows, and nobody was told of it."""
+        """Whether a request brings a key that was not announced outside the ledger."""
         if not isinstance(body, MembershipNotice) or body.action not in SIGNED_WITH_NEW_KEY:
             return False
         told = self._told_keys.get(body.node, ())
@@ -158,13 +158,13 @@ class NoticePool:
             yield self._notice(each, state)
 
     def _signed(self, notice: Notice, turns: Iterable[int]) -> Sequence[NoticeMessage]:
-        """A notice for some slots, but for those in which this hospital asks for something else."""
+        """Sign a notice for some slots, except those for which another one is signed."""
         seals = ((turn, self._mine.signer.sign_notice(turn, notice)) for turn in turns)
         return [NoticeMessage(turn, notice, seal) for turn, seal in seals if seal is not None]
 
     @handles(NoticeMessage)
     def keep(self, _: str, message: NoticeMessage) -> Effects:
-        """Keep what somebody asks for until its slot: of each author one notice of each kind.
+        """Keep a request until its slot: one notice of each kind per author.
 
         The key that counts is the one that its author has in that slot. The blocks until then may
         change it, so nothing is refused for its signature here; but what is not signed with the key
@@ -192,7 +192,7 @@ class NoticePool:
         return ()
 
     def next_motion(self, state: ChainState) -> Motion | None:
-        """What somebody has asked for in the slot that opens; reviews of data come last."""
+        """The request to propose in the slot that opens; reviews of data come last."""
         sound = [
             each
             for each in self._asked.get(state.height + 1, {}).values()
@@ -245,7 +245,7 @@ class NoticePool:
         return Validated(slot, name, not reason, reason or REASON_SOUND, ())
 
     def _notice(self, asked: planned.Notice, state: ChainState) -> Notice | None:
-        """What a hospital says when its scenario has it ask for something; None if not yet."""
+        """The notice for a request of the scenario; None if it is not possible yet."""
         node, reason, signer = self._node, asked.reason, self._mine.signer
         match asked:
             case planned.Join():
@@ -299,7 +299,7 @@ def _is_checkable_recall(notice: Notice) -> bool:
 
 
 def _trust_after(asked: planned.Changing, state: ChainState) -> planned.QuorumSets | None:
-    """Whom the members trust after a change, where it says that: of others what they did before."""
+    """The quorum sets after a change that declares some; other members keep theirs."""
     if not asked.quorum_sets:
         return None
     members, before = sorted(_members_after(asked, state)), state.members.quorum_sets
@@ -314,7 +314,7 @@ def _members_after(asked: planned.Changing, state: ChainState) -> Iterator[NodeI
 
 
 def _told_keys(scenario: Scenario, coalition: Coalition) -> Mapping[NodeId, tuple[PublicKey, ...]]:
-    """What a hospital tells the members itself: who joins all its keys, who loses one the next."""
+    """The keys announced outside the ledger: all of a joining hospital, and replacements."""
     told = {
         node: tuple(key.public_key for key in coalition.later_keys[node])
         for node in robbed_hospitals(scenario.faults)

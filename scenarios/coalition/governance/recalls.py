@@ -98,7 +98,7 @@ class RecallDesk:
         return harm is not None and (harm.evidence.ground, harm.good.height) not in self._refused
 
     def request(self, state: ChainState) -> Notice | None:
-        """What this hospital wants put to the vote: a new key or a recall."""
+        """This hospital's request for a new key or a recall, if it has one."""
         if (replacement := self._keys.replacement()) is not None:
             self._alarm(RecallGround.LEAKED_KEY, state)
             return replacement

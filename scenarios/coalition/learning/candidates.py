@@ -8,7 +8,7 @@ from tclearn.ledger.format.norm import NormRule, short_count_in
 
 
 def model_file(candidate: Candidate) -> ModelFile:
-    """What the ledger keeps of a model file."""
+    """The ledger's reference to a model file."""
     claim = candidate.claim
     return ModelFile(claim.file_digest, claim.tensor_digest, len(candidate.file))
 
@@ -21,7 +21,7 @@ def model_candidate(
     total: bytes = b"",
     rule: NormRule | None = None,
 ) -> ModelCandidate:
-    """What the ledger records of a candidate."""
+    """The ledger's record of a candidate."""
     score = candidate.claim.global_score_ppm
     opens = sha256(total) if total else None
     short_count = None if rule is None else short_count_in(rule, total)
@@ -31,5 +31,5 @@ def model_candidate(
 
 
 def claim_of(candidate: ModelCandidate) -> ModelClaim:
-    """What a validator checks of a recorded candidate."""
+    """The claim that a validator checks for a recorded candidate."""
     return ModelClaim(candidate.model.file, candidate.model.tensors, candidate.global_score)

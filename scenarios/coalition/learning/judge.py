@@ -26,7 +26,7 @@ class Judge:
     """How one hospital judges candidates; an audit that judges again asks the same judge."""
 
     plan: TrainingPlan
-    """What a candidate is to be good at, and how good."""
+    """The checks and thresholds for candidates."""
     local_set: Samples
     """The hospital's own L."""
 

@@ -37,11 +37,11 @@ class Proven:
     """An update with what goes with it."""
 
     entry: UpdateEntry
-    """What the ledger says of it: its digest is that of its commitment."""
+    """The ledger's entry, with the digest of the commitment."""
     file: bytes
     """The proof file."""
     payload: bytes
-    """What opens the commitment, for the leader; or, encrypted, for who opens the sum."""
+    """The opening of the commitment: for the leader, or encrypted for the key holders."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +72,7 @@ class Norm:
             generator: For unbiased rounding.
             clip: Whether to keep to the bound; a cheat does not.
         """
-        # No integer stands for what is not finite: of an attack, or of a training that diverged.
+        # An attack or a diverged training can give values that are not finite.
         delta = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
         if clip:
             values = quantize(self.quantizer, delta, generator).values
@@ -97,7 +97,7 @@ class Norm:
         return moved
 
     def update_of(self, values: NDArray[np.int64]) -> torch.Tensor:
-        """The delta that integers stand for, float32[n_params]."""
+        """The delta that integers represent, float32[n_params]."""
         return dequantize(QuantizedUpdate(values[: self.rule.length], self.quantizer.scale))
 
     def mean_in(self, total: bytes, count: int) -> torch.Tensor:
@@ -152,16 +152,16 @@ def proven(
     secrets: Sequence[bytes],
     written: Callable[[NDArray[np.int64]], bytes] = encode_payload,
 ) -> Proven:
-    """Commit to integers and prove their norm; of a cheat's, hand in a proof of zeros.
+    """Commit to integers and prove their norm; a forger submits a proof of zeros.
 
     Args:
         rule: Of the proofs.
         values: The update, int64[n_params].
-        author: Whose it is.
+        author: The author of the update.
         sample_count: Training samples behind it.
         place: Where it belongs.
         secrets: Randomness of the commitment and of the proof.
-        written: How what opens the commitment is handed in.
+        written: Encodes the opening of the commitment for its receiver.
     """
     params = params_of(rule)
     opening = commit(params, values, secrets[0])
@@ -178,7 +178,7 @@ def proven(
 
 
 def proof_randomness(seed: int, labels: tuple[str | int, ...]) -> Sequence[bytes]:
-    """What the commitment and the proof of an update are drawn from."""
+    """The randomness of the commitment and the proof of an update."""
     return [digest(_RANDOMNESS_LABEL, [seed, *labels, number]) for number in range(2)]
 
 

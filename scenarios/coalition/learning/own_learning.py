@@ -29,7 +29,7 @@ from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, scores
 from ...scenario.own_code import Own, OwnCodeError, own
 
 _MEANINGLESS: Final = "without meaning", 1.0
-"""What the strength of a user's attack means, and the largest."""
+"""The meaning of the strength of a user's attack, and its maximum."""
 
 
 def rule_of(name: str, *, last: bool) -> Rule:
@@ -130,7 +130,7 @@ def _kind_of(function: Own) -> str:
 
 
 Check = Callable[[ModelSpec, Weights, bytes, Samples], bool]
-"""Model, candidate, the model in force (empty before the first) and L to whether it is accepted."""
+"""Decides from the architecture, the candidate, the current model (empty at first) and L."""
 
 
 def check_of(name: str) -> Check:
@@ -168,7 +168,7 @@ def _repeatable(function: Own, *arguments: Any) -> Any:
 def _numbers(
     found: Any, shape: Sequence[int], function: Own, *, finite: bool = False
 ) -> torch.Tensor:
-    """What a function gave, as numbers of a shape in which -1 is any length."""
+    """The result of a user's function, as numbers of a shape in which -1 is any length."""
     try:
         numbers = torch.as_tensor(found).detach().float()
     except (TypeError, ValueError, RuntimeError):
@@ -190,7 +190,7 @@ def _generator(chance: np.random.Generator) -> torch.Generator:
 
 
 def _shown(found: Any) -> str:
-    """What a function gave, in a few words."""
+    """Describe the result of a user's function in a few words."""
     if isinstance(found, torch.Tensor | np.ndarray):
         return f"{type(found).__name__} of shape {list(found.shape)}"
     return f"{found!r:.60}"

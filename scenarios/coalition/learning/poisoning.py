@@ -37,13 +37,13 @@ class Poisoning:
     """When a hospital attacks, and how."""
 
     attack: Attack
-    """What it does."""
+    """The attack."""
     first_round: int
     """The first round in which it does."""
     last_round: int | None
     """The last; None to the end of the run."""
     forges: bool = False
-    """Whether it does not keep to the bound of norms, and hands in a proof that proves nothing."""
+    """Whether it exceeds the norm bound, and submits a forged proof."""
     claims: int = 1
     """How many times the rows that it has it says to have learned from."""
 
@@ -79,7 +79,7 @@ _MILLION = 1_000_000
 def poisonings_of(
     faults: Sequence[Fault], cohort: Cohort
 ) -> Mapping[NodeId, tuple[Poisoning, ...]]:
-    """What each poisoning hospital does, and when.
+    """The attacks of each poisoning hospital, with their rounds.
 
     Raises:
         MisfitError: An attack names a class or a feature that the data do not have.

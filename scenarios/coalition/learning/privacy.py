@@ -25,7 +25,7 @@ from .norms import Norm
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PrivacyLoss:
-    """What the updates of a run reveal, at most."""
+    """An upper bound on the privacy loss from the updates of a run."""
 
     level: Level
     """The unit that is protected."""
@@ -40,7 +40,7 @@ class PrivacyLoss:
     weak_delta: tuple[str, ...]
     """Hospitals with 1 / delta patients or more: publishing a patient would satisfy this delta."""
     not_covered: tuple[str, ...]
-    """What else depends on patients in this run."""
+    """Other outputs of this run that depend on patients."""
     budget: Finding
     """The verdict on the invariant `budget`."""
 

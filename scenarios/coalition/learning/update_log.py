@@ -21,7 +21,7 @@ class Origin:
     norm: float
     """Euclidean norm of what training and attack made; NaN where an entry is NaN."""
     sent_norm: float
-    """Of what was handed in: where norms are proven, after clipping and rounding to integers."""
+    """The norm as submitted: with norm proofs, after clipping and rounding to integers."""
     over_bound: bool
     """Whether it was longer than the bound of norms; then it was clipped, unless it is forged."""
     poisoned: bool
@@ -34,7 +34,7 @@ class Origin:
 
 @unique
 class UpdateOutcome(StrEnum):
-    """What became of an update."""
+    """The outcome of an update."""
 
     ACCEPTED = "accepted"
     """Part of a model that was accepted."""
@@ -51,23 +51,23 @@ class UpdateRow:
     slot: int
     """The round."""
     instance: str
-    """Who made it."""
+    """Its author."""
     origin: Origin
     """How it came about."""
     refused_by: tuple[str, ...]
-    """Who found that its proof proves nothing."""
+    """The instances that found its proof invalid."""
     fate: UpdateOutcome
-    """What became of it."""
+    """Its outcome."""
 
 
 class UpdateLog:
-    """Keeps what is handed in while a run goes on."""
+    """Collects the updates that are submitted during a run."""
 
     def __init__(self) -> None:
         self._made: dict[tuple[int, str], tuple[UpdateEntry, Origin]] = {}
         self._refused: dict[tuple[int, UpdateEntry], set[str]] = {}
         self._fates: dict[tuple[int, UpdateEntry], UpdateOutcome] = {}
-        self._collected = 0  # the slot of the last collection, in which its updates were handed in
+        self._collected = 0  # the slot of the last collection, in which its updates were submitted
 
     def handed_in(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """Keep an update; one that is made again after a crash takes the place of the first."""

@@ -7,7 +7,7 @@
 | chain | every honest replica is one unbroken chain |
 | termination | every correct hospital reaches the end record in time |
 | containment | no accepted model contains an update that was poisoned |
-| accountability | only liars are convicted, and nobody blameless is quarantined without cause |
+| accountability | no honest hospital is convicted, or quarantined without cause |
 | learning | few rounds in a row are lost: see `lost_rounds` |
 
 Where updates are hidden, `scenarios.coalition.monitor.secrecy` judges two more.
@@ -46,7 +46,7 @@ from .lost_rounds import LostRounds, Outages
 
 _AT_REST = "no events remain"
 _VOTED_ONCE = " (majority has no second vote, so a split vote is never resolved)"
-"""What that protocol never promised: ADR 0003."""
+"""That protocol does not promise termination: ADR 0003."""
 
 _FORGET_EVERY = 32
 """Blocks between two clean-ups, which keep the memory of a long run flat."""
@@ -79,8 +79,8 @@ class InvariantChecker:
         Args:
             genesis: The first block of every replica.
             honest: Instances that follow the protocol.
-            correct: Honest instances that run to the end, and that nobody can keep from it.
-            poisonings: What the scenario made each hospital poison.
+            correct: Honest instances that run to the end, and that no fault can stop.
+            poisonings: The attacks of each hospital, according to the scenario.
             outages: When hospitals are down or cut off; by default never.
         """
         self._honest = honest
@@ -92,15 +92,15 @@ class InvariantChecker:
         self._chains: dict[str, ChainState] = dict.fromkeys(sorted(honest), first)
         self._lost_rounds = LostRounds(first, outages or Outages())
         self.defences = DefenceLog(first)
-        """What the adaptive bound and the search did."""
+        """The course of the adaptive bound and the search."""
         self.genesis = genesis
         """The first block of every replica."""
         once = first.genesis.protocol == "majority"
         self._at_rest = _AT_REST + (_VOTED_ONCE if once else "")
         self.convicted: set[NodeId] = set()
-        """Whom evidence has convicted so far."""
+        """The hospitals that evidence has convicted so far."""
         self.excluded: set[NodeId] = set()
-        """Who said what the protocol's own rule excludes, and nothing else that convicts it."""
+        """The hospitals whose statements conflict only by the protocol's own rule."""
         self._grows = False
         self.quarantined_honest: set[NodeId] = set()
         """Blameless hospitals that were quarantined, with cause or without."""
@@ -204,7 +204,7 @@ class InvariantChecker:
         return {invariant: findings[invariant] for invariant in _JUDGED}
 
     def _of_growing(self) -> str:
-        """What is said of messages that no evidence can be about."""
+        """A remark on messages that cannot serve as evidence."""
         names = ", ".join(sorted(self.excluded - self.convicted, key=natural))
         by_own_rule = f", though the protocol's own rule excludes what {names} said"
         return f"; the ledger takes no Growing messages as evidence{by_own_rule if names else ''}"
@@ -236,7 +236,7 @@ class InvariantChecker:
             )
 
     def _convict(self, evidence: Evidence, time_us: int) -> Conviction:
-        """Whom evidence convicts must be a liar.
+        """Check that evidence convicts only Byzantine hospitals.
 
         Raises:
             Violation: It proves nothing.
@@ -250,7 +250,7 @@ class InvariantChecker:
         return conviction
 
     def _judge(self, evidence: Evidence) -> Conviction:
-        """What evidence proves by any of the chains: after a fork, each has its own keys.
+        """Check evidence against each chain: after a fork, each has its own keys.
 
         Raises:
             Violation: It proves nothing.
@@ -268,7 +268,7 @@ class InvariantChecker:
         return max(self._chains.values(), key=lambda each: each.height, default=self._start)
 
     def _check_quarantine(self, instance: str, block: Block, time_us: int) -> None:
-        """Judge a quarantine of somebody blameless by the candidates that the chain counts."""
+        """Judge the quarantine of a blameless hospital by the candidates that the chain counts."""
         notice = block.core.body
         if not isinstance(notice, MembershipNotice) or notice.node not in self._blameless:
             return

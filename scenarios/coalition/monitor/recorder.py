@@ -13,7 +13,7 @@ from ..outcome import RoundRow, VerdictRow
 
 
 class Recorder:
-    """Keeps the rows of a run while it goes on."""
+    """Collects the rows of a run's tables."""
 
     def __init__(
         self, loss_of: Callable[[ModelCandidate], float | None], member_count: int
@@ -26,7 +26,7 @@ class Recorder:
         self.verdicts: list[VerdictRow] = []
         """In the order given."""
         self.updates = UpdateLog()
-        """What was handed in."""
+        """The submitted updates."""
         self._lies: dict[str, set[str]] = {}
         self._suspicions: dict[str, set[str]] = {}
 
@@ -46,7 +46,7 @@ class Recorder:
                 )
                 self.verdicts.append(row)
             case _:
-                pass  # stands in the round's row, or nowhere
+                pass  # only verdicts have a table
 
     def appended(self, block: Block, time_us: int) -> RoundRow | None:
         """Keep a block; its row, if it is the first at its height."""
@@ -62,7 +62,7 @@ class Recorder:
         return row
 
     def accuse(self, node: str, lie: str) -> None:
-        """Keep a lie, whoever and however many have heard it."""
+        """Record a violation once, however many hospitals have seen it."""
         self._lies.setdefault(node, set()).add(lie)
 
     def suspect(self, nodes: Sequence[str], instance: str) -> None:
@@ -71,7 +71,7 @@ class Recorder:
 
     @property
     def suspected(self) -> Mapping[str, tuple[str, ...]]:
-        """Who is suspected by whom, sorted: one node, or one of several."""
+        """By suspect, or group of suspects, the instances that suspect it, sorted."""
         return {nodes: tuple(sorted(by)) for nodes, by in sorted(self._suspicions.items())}
 
     @property

@@ -49,12 +49,12 @@ class RunMonitor:
     """Where updates are hidden."""
 
     def begin_again(self, awaited: Set[str]) -> None:
-        """Wait for everybody again, after a barrier."""
+        """Wait for all instances again, after a barrier."""
         self.waiting.update(awaited)
         self.stall.interrupt()
 
     def corrupted(self, hospital: NodeId) -> None:
-        """An adversary holds a hospital, and nobody waits for it."""
+        """Stop waiting for a hospital that an adversary has corrupted."""
         self.checker.corrupted(hospital)
         self.waiting = {each for each in self.waiting if hospital_of(each) != hospital}
 

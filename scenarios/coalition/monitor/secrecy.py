@@ -51,7 +51,7 @@ class SecrecyChecker:
         Args:
             norm: How updates become integers.
             genesis: Of the chain. Where updates are encrypted and not masked, they are claimed to
-                be hidden from nobody who lies.
+                be hidden from Byzantine hospitals.
             members: All who are ever members.
             honest: Those of them who follow the protocol.
             files: Where the totals of accepted models are.
@@ -71,7 +71,7 @@ class SecrecyChecker:
         self._settled: set[int] = set()
 
     def handed_in(self, slot: int, entry: UpdateEntry, integers: NDArray[np.int64]) -> None:
-        """Note what stands behind an update."""
+        """Note the integers behind an update."""
         self._trained[entry] = slot, integers
 
     def heard(self, message: object, time_us: int) -> None:
@@ -121,7 +121,7 @@ class SecrecyChecker:
         self._trained = {entry: each for entry, each in self._trained.items() if each[0] > last}
 
     def findings(self) -> Mapping[Invariant, Finding]:
-        """The state of both invariants; of secrecy only where it is claimed against liars."""
+        """The status of both invariants; secrecy only if it is claimed against insiders."""
         held = {Invariant.OPENING: "; ".join(self._on_sums())}
         if self._chain.genesis.masks:
             held[Invariant.CONFIDENTIALITY] = f"no honest update is exposed to {self._who}"
@@ -133,7 +133,7 @@ class SecrecyChecker:
         }
 
     def _follow(self, block: Block) -> None:
-        """Follow the first of the chains, where liars have forked it."""
+        """Follow the first chain, if the ledger has forked."""
         if block.core.prev == self._chain.head and not self._chain.ended:
             before = self._chain.epoch
             self._chain = chain.extend(self._chain, block, core_hash(block.core))
@@ -142,7 +142,7 @@ class SecrecyChecker:
                 self._epochs.append(epoch)
 
     def _epoch(self, slot: int) -> Epoch:
-        """The keys that were in force in a slot."""
+        """The keys that were valid in a slot."""
         return next(each for each in reversed(self._epochs) if each.said.since <= slot)
 
     def _on_sums(self) -> Iterator[str]:
@@ -160,7 +160,7 @@ class SecrecyChecker:
         return ", ".join(sorted(self._liars, key=natural)) or "an eavesdropper"
 
     def _check_masks(self, slot: int, time_us: int) -> None:
-        """Honest updates open only together: no secret of a few hides them from liars alone."""
+        """Check that attackers can unmask only the sum of all honest updates."""
         groups = [
             group
             for group in self._groups(slot)
@@ -176,7 +176,7 @@ class SecrecyChecker:
             self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
 
     def _groups(self, slot: int) -> Iterator[list[NodeId]]:
-        """Yield the honest hospitals that secrets connect which liars do not know."""
+        """Yield the groups of honest hospitals that share secrets unknown to attackers."""
         left = sorted(self._honest & set(self._epoch(slot).said.members))
         while left:
             group = [left.pop(0)]
@@ -187,7 +187,7 @@ class SecrecyChecker:
             yield group
 
     def _is_known(self, slot: int, secret: frozenset[NodeId]) -> bool:
-        """Whether so many show a secret, or have shares of it, that liars know it."""
+        """Whether revealed or leaked shares let the attackers recover a secret."""
         shown = self._shown.get((slot, secret), set())
         epoch = self._epoch(slot)
         liars = self._liars & set(epoch.said.members)
@@ -205,7 +205,7 @@ class SecrecyChecker:
     def _check_total(self, body: ModelCandidate, time_us: int) -> None:
         integers = [self._trained[entry][1] for entry in body.updates if entry in self._trained]
         if body.total is None or len(integers) < len(body.updates):
-            return  # judged before; or the run was killed since, and nobody knows what was trained
+            return  # judged before, or the updates were lost when the run was killed
         try:
             found = self._norm.integers_in(self._files.get(body.total))
         except BlobError:
@@ -223,7 +223,7 @@ class SecrecyChecker:
 
 
 def secrecy_of(scenario: Scenario, coalition: Coalition, files: Blobs) -> SecrecyChecker | None:
-    """What judges whether the updates of a run stay hidden; None where they are not hidden."""
+    """The checker of the secrecy of a run's updates; None if they travel in plaintext."""
     norm, section = coalition.plan.norm, scenario.protection
     if norm is None or section is None or section.aggregation == "clear":
         return None

@@ -16,7 +16,7 @@ from ...runtime.clock import Clock
 from ...runtime.plan import RunPlan
 
 REST_US = 1_000_000
-"""After a new word nobody looks for a stall for so long: only to spare the search."""
+"""The time after a new message in which no stall is searched for, to save work."""
 UNHEARD = 1e-12
 """The chance that a repetition is never heard and a run wrongly said to have stalled."""
 

@@ -88,7 +88,7 @@ class TrafficMeter:
         self._network.broadcast(sender, receivers, message, size_bytes, number)
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
-        """What was sent so far, by sender and receiver."""
+        """The traffic so far, by sender and receiver."""
         found = dict(self._network.traffic())
         for earlier in self._before:
             for pair, sent in earlier.items():
@@ -100,12 +100,12 @@ class TrafficMeter:
         return self._network.worst_loss()
 
     def total(self) -> Traffic:
-        """What was sent so far by all."""
+        """The total traffic so far."""
         total = self._network.total()
         return sum((each for part in self._before for each in part.values()), start=total)
 
     def sent(self, instance: str) -> Mapping[Purpose, Traffic]:
-        """What an instance sent so far, by what it was for, in the order of the stages.
+        """The traffic of an instance so far, by purpose, in the order of the stages.
 
         Models and proofs travel inside other messages and count as bytes alone.
         """
