@@ -101,11 +101,13 @@ def commit_of(repository: Path, name: str, definition: str, sources: str) -> str
 def _changed_keys(committed: str, run: str, file: Path) -> list[str]:
     """The keys in which two definitions differ, except for the folders of their files."""
     trees = [resolved(parse(text, file.name, file.parent)) for text in (committed, run)]
-    return [
+    changed = [
         key
         for key, one, other in differences(trees[0], trees[1])
         if not (Path(str(one)).is_absolute() and Path(str(one)).name == Path(str(other)).name)
     ]
+    # Expectations change no run, but they too must be committed before it.
+    return changed + ["expect"] * (trees[0].get("expect") != trees[1].get("expect"))
 
 
 def _git(repository: Path, *words: str) -> bytes:

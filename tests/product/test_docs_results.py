@@ -111,5 +111,7 @@ def test_only_a_committed_study_with_committed_sources_is_kept(results, tmp_path
         results.commit_of(tmp_path, "rates", RATES, sources(b"edited"))
     with pytest.raises(SystemExit, match="seed differs"):
         results.commit_of(tmp_path, "rates", f"{RATES}seed: 7", sources(b"new"))
+    with pytest.raises(SystemExit, match="expect differs"):
+        results.commit_of(tmp_path, "rates", f"{RATES}expect: [{{at_least: 0}}]", sources(b"new"))
     with pytest.raises(SystemExit, match="not committed"):
         results.commit_of(tmp_path, "other", RATES, sources(b"new"))
