@@ -199,6 +199,8 @@ class ExplorationView:
             )
             yield f"{cases} lockstep cases: {hospitals}, {faulty} Byzantine, {depth}"
             yield f"  {steps.steps_done} of {steps.steps} steps, {steps.states:,} states"
+            if steps.merged:
+                yield "  cases that leave the same statements to deliver are assumed to go on alike"
         if (twins := done.twins) is not None and bounds is not None:
             twinned = f"up to {plural(faulty, 'twin')}" if faulty else "no twins"
             last = "" if bounds.last is None else f" (the last of {bounds.last})"

@@ -37,6 +37,8 @@ class ClassCoverage:
     views: int
     steps: int
     """The steps of the class, over all placements of leader and liars."""
+    merged: bool = True
+    """Whether one case stands for all that leave the same statements to deliver."""
     steps_done: int = 0
     states: int = 0
     """The states of the whole system that were continued."""
@@ -127,7 +129,7 @@ class SystematicSearch:
         self._uniform = symmetry and len(interchangeable(system.hospitals, system.quorum_sets)) == 1
         self.steps = tuple(STEPS[system.protocol](views))
         self.placements = tuple(self._placements(faulty))
-        self.progress = ClassCoverage(views, len(self.steps) * len(self.placements))
+        self.progress = ClassCoverage(views, len(self.steps) * len(self.placements), symmetry)
         self.found: tuple[Schedule, Violation] | None = None
 
     def states(self) -> Iterator[tuple[int, tuple[Replica, ...]]]:
