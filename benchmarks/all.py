@@ -62,9 +62,9 @@ def replication(fault: str, count: int, repeats: int, checkout: Path) -> Figures
     yield f"replication of SCP, n = {count}, `{fault}`", times["median_ms"], "ms"
 
 
-def full_round(checkout: Path) -> Figures:
-    """One more round with training, signatures and ledger."""
-    output = python(checkout, "-m", "benchmarks.round_speed").output
+def full_round(repeats: int, checkout: Path) -> Figures:
+    """One more round with training, signatures and ledger; a difference, and so noisy."""
+    output = python(checkout, "-m", "benchmarks.round_speed", f"--repeat={repeats}").output
     yield "full round of 16 hospitals, SCP", float(re.findall(r"(\d+) ms", output)[0]), "ms"
 
 
@@ -104,7 +104,7 @@ def workloads(*, quick: bool) -> Mapping[str, Workload]:
         "study": study,
         "scp-16": partial(replication, "split", 16, 30 * repeats),
         "scp-64": partial(replication, "equivocate", 64, 2 * repeats),
-        "round": full_round,
+        "round": partial(full_round, 4 * repeats - 1),
         "wide": partial(coalition, *wide, "majority", {}),
         "ed25519": partial(coalition, *wide, "majority, Ed25519", {"signature": "Ed25519"}),
         "long": partial(coalition, 5, 50 if quick else 1_000, "majority", {}),
