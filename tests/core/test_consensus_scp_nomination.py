@@ -177,6 +177,7 @@ def node(monkeypatch: pytest.MonkeyPatch) -> ScpNode:
         return 1 + (subject == NODES[1]) if tag == Tag.PRIORITY else 0
 
     monkeypatch.setattr(leaders, "draw", by_hand)
+    monkeypatch.setattr(leaders, "leaders_of", leaders.Electorate.leaders)  # not cached
     made = ScpNode(NODES[0], Trust(dict.fromkeys(NODES[:4], QuorumSet(3, NODES[:4]))))
     made.step(Begin(1, NODES[0], Z, PREVIOUS))
     return made
@@ -231,6 +232,7 @@ def test_a_round_that_draws_no_new_leader_is_over_at_once(
         return 1 + (subject == top) if tag == Tag.PRIORITY else 0
 
     monkeypatch.setattr(leaders, "draw", later)
+    monkeypatch.setattr(leaders, "leaders_of", leaders.Electorate.leaders)  # not cached
     assert node.step(TimerExpired(1, NOMINATION_TIMER)) == (
         SetTimer(1, NOMINATION_TIMER, 10_000_000),
     )

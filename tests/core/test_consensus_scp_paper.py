@@ -49,6 +49,7 @@ class Node:
             return 1 + (subject == self.leader) if tag == leaders.Tag.PRIORITY else 0
 
         monkeypatch.setattr(leaders, "draw", by_hand)
+        monkeypatch.setattr(leaders, "leaders_of", leaders.Electorate.leaders)  # not cached
         self.leader = leader
         self.machine = ScpNode(V0, TRUST)
         self.said: list[ScpStatement] = []

@@ -148,6 +148,7 @@ class Play:
         self.running: set[str] = set()
         self.decided: list[Digest] = []
         monkeypatch.setattr(leaders, "draw", self.draw)
+        monkeypatch.setattr(leaders, "leaders_of", leaders.Electorate.leaders)  # not cached
         self.node = ScpNode(self.me, self.trust, combine=lambda named: self.choice or max(named))
         self.node.step(Begin(SLOT, self.me, NOTHING, NOTHING))
 
