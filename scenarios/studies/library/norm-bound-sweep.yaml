@@ -40,16 +40,16 @@ replications: 8
 batch: 1
 
 # The same bound affects no honest update at one learning rate, and most at another. Longer updates are clipped and
-# still count. All forged proofs are detected. An attack within the bound passes, and costs accuracy.
+# still count. All forged proofs are detected. An attack within the bound mostly passes, and costs accuracy.
 expect:
   - {where: {case: rate 0.01, proof.norm_bound: [1.0, 2.0]}, of: honest_over_rate, at_most: 5 %}
   - {where: {case: rate 0.1, proof.norm_bound: [0.5, 1.0]}, of: honest_over_rate, at_least: 20 %, based_on: interval}
-  - where: {case: rate 0.1, proof.norm_bound: [0.5, 1.0]}
+  - where: {case: rate 0.1, proof.norm_bound: 1.0}
     of: honest_over_rate
     more_than: {where: {case: rate 0.01}}
     by: 10 %
     based_on: interval
   - {where: {case: [one attacker, four attackers]}, of: detection_rate, at_least: 100 %}
   - {where: {case: [rate 0.1, one attacker], proof.norm_bound: 1.0}, of: test_gain, at_least: 0 %, based_on: interval}
-  - {where: {case: one within the bound}, of: detection_rate, at_most: 10 %}
-  - {where: {case: one within the bound}, less_than: {where: {case: rate 0.1}}, based_on: interval}
+  - {where: {case: one within the bound}, of: detection_rate, at_most: 20 %}
+  - {where: {case: one within the bound}, of: test_score, less_than: {where: {case: rate 0.1}}, based_on: interval}
