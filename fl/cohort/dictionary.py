@@ -186,7 +186,7 @@ def _with_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
 def _with_gap_words(
     entry: ColumnSummary, dataset: Dataset, tables: "Sequence[Table]"
 ) -> ColumnSummary:
-    """Add the values that are imputed for a feature."""
+    """Add the markers of a feature's missing values, with their counts."""
     if not entry.values.gaps:
         return entry
     from ..tables.cells import words_in

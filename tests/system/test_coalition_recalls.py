@@ -51,6 +51,14 @@ def test_a_backdoor_is_recalled_stays_out_and_every_verdict_can_be_repeated(tmp_
     assert tclearn("audit", folder, "--level", "L4").returncode == 0
 
 
+def test_the_first_of_the_models_that_ignore_a_trigger_is_restored(tmp_path):
+    """In an MLP, the first poisoned rounds change no prediction on G."""
+    settings = "--set", "model={kind: mlp}", "--set", "rounds=9", "--seed", "1"
+    assert tclearn("run", "backdoor", *settings, "--out", tmp_path / "run").returncode == 0
+    (recall,) = json.loads((tmp_path / "run" / "run.json").read_text())["drill"]["recalls"]
+    assert recall["poisoned_withdrawn"] > recall["poisoned_kept"] == 0
+
+
 def test_after_a_recall_leaders_drop_the_updates_and_voters_refuse_the_attackers_models(tmp_path):
     done = run(
         tmp_path,

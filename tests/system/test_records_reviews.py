@@ -51,9 +51,9 @@ def test_two_reviews_cover_the_same_patients_or_disjoint_ones(played):
     assert not any(one & other for one, other in combinations(shown, 2))
 
 
-@pytest.mark.parametrize(("name", "reviews"), [("table-review", 12), ("peer-review", 1)])
+@pytest.mark.parametrize(("name", "reviews"), [("table-review", 12), ("peer-review", 0)])
 def test_a_new_draw_of_reviewers_before_the_vote_fails_no_honest_hospital(tmp_path, name, reviews):
-    settings = ["faults=[]", "review={every: 1}", "hospitals=7", "rounds=4"]
+    settings = ["faults=[]", "review={every: 1, reviewers: 2}", "hospitals=7", "rounds=4"]
     steps = steps_of(run(load(name, settings), tmp_path / "run").path)
     types = [each.block.core.type for each in steps]
     assert RecordType.REJECTED not in types

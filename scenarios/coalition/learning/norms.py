@@ -103,8 +103,8 @@ class Norm:
     def mean_in(self, total: bytes, count: int) -> torch.Tensor:
         """The mean of some updates from what opens the sum of their commitments, float32[n_params].
 
-        Every update weighs the same: no author's word makes it count for more. Whoever has the
-        total computes the same mean.
+        Every update has the same weight, whatever its author claims, so the total alone determines
+        the mean.
 
         Args:
             total: The total file.

@@ -187,7 +187,7 @@ class SecrecyChecker:
             yield group
 
     def _is_known(self, slot: int, secret: frozenset[NodeId]) -> bool:
-        """Whether revealed or leaked shares let the attackers recover a secret."""
+        """Whether the revealed shares and the attackers' own suffice to recover a secret."""
         shown = self._shown.get((slot, secret), set())
         epoch = self._epoch(slot)
         liars = self._liars & set(epoch.said.members)
