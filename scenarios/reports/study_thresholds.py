@@ -90,7 +90,7 @@ def _threshold_note(found: Results, name: str) -> str:
     size = found["axes"].get(HOSPITALS, "")
     theory = "no prediction" if found["theory"] is None else f"theory: {found['theory']}"
     confidence = f"{found['confidence']:.0%} confidence, {found['replications']} replications"
-    held = f"holds with {found['located']}, not with more"
+    held = found.get("provisional") or f"holds with {found['located']}, not with more"
     return f"{name}, {size} hospitals\n{held}\n{theory}\n{confidence}"
 
 

@@ -72,6 +72,8 @@ def _of_theory(where: Mapping[str, Any], results: Results) -> _Judgement:
         ]
         return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
     found = f"{len(compared)} of {len(compared)} do"
+    if provisional := sum(bool(each.get("provisional")) for each in compared):
+        found += f", {provisional} of them provisionally"
     silent = len(chosen) - len(compared)
     return sentence, True, f"{found}; {silent} without a prediction" if silent else found
 
@@ -286,7 +288,8 @@ def _cell(result: Results) -> str:
 def _located(threshold: Results) -> str:
     if not threshold["decided"]:
         return str(threshold["note"])
-    return threshold_words(threshold["interval"])
+    words = threshold_words(threshold["interval"])
+    return words.replace("holds", "no failure yet") if threshold.get("provisional") else words
 
 
 def _scaled(bound: Bound | None, of: str) -> float:

@@ -87,7 +87,8 @@ class StudyResults(Displayable):
         """One row per threshold; none where the question is another.
 
         Its axes, ``of``, ``hospitals``, ``located`` and ``located_fraction``, ``held`` and
-        ``broken`` (the interval), ``theory``, ``agrees``, ``decided``, ``note``, ``confidence`` and
+        ``broken`` (the interval), ``theory``, ``agrees``, ``decided``, ``provisional`` (why
+        termination is not shown to hold, if it is not), ``note``, ``confidence`` and
         ``replications``.
         """
         rows = []

@@ -34,7 +34,9 @@ def result_parts(results: Mapping[str, Any], directory: Path) -> Iterator[Part]:
     yield _thresholds(results) if results["thresholds"] else _cells(results)
     if (hidden := len(results["thresholds"] or results["cells"]) - ROW_COUNT_MAX) > 0:
         yield dim(f"and {hidden} more in the results")
-    bounds = [_bound(each) for each in results["thresholds"]]
+    if provisional := [each for each in results["thresholds"] if each.get("provisional")]:
+        yield unsure("?"), f": no run failed, but termination is {provisional[0]['provisional']}"
+    bounds = [_bound(each) for each in results["thresholds"] if not each.get("provisional")]
     if any(each.startswith("at most") for each in bounds):
         yield (
             f"at most: upper {results['question']['confidence']:.0%} confidence limit for the "
@@ -81,7 +83,8 @@ def _thresholds(results: Mapping[str, Any]) -> Table:
             *(_label(each["axes"][name]) for name in names),
             *([str(each["hospitals"])] if sized else []),
             each["of"],
-            *map(or_dash, each["interval"]),
+            or_dash(each["interval"][0]) + ("?" if each.get("provisional") else ""),
+            or_dash(each["interval"][1]),
             "" if each["theory_interval"] is None else _theory(*each["theory_interval"]),
             _agreement(each),
         )

@@ -91,12 +91,7 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
         and verdicts_hide_forks(family.task.scenario, family.question.of)
     ):
         note += "; verdicts count declared quorum sets only: set verdicts.asked to false"
-    if lacking := _runs_lacking(family, probes, bounds.held):
-        shown = [e for e in known if _matters(e, bounds) and _is_shown(family, probes[e])]
-        bounds = Located(max(shown, default=None), bounds.broken)
-        if agrees is not False:  # few runs can refute theory, but not confirm it
-            agrees, note = None, lacking
-    decided = not undecided and not lacking
+    decided = not undecided
     located = bounds.held if bounds.broken is not None and decided else None
     size = family.size
     return {
@@ -110,6 +105,7 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
         "theory_interval": None if expected is None else [expected.held, expected.broken],
         "agrees": agrees,
         "decided": decided,
+        "provisional": _runs_lacking(family, probes, bounds.held),
         "note": note,
         "confidence": family.question.confidence,
         "replications": sum(probe.count for probe in probes.values()),
@@ -123,24 +119,19 @@ def _required_rate(family: Family) -> float:
     return TERMINATION_RATE if is_small else TERMINATION_RATE_LARGE
 
 
-def _is_shown(family: Family, probe: Seen) -> bool:
-    """Whether the runs of a probe show that termination has the required rate."""
-    return probe.highest_rate(family.question.confidence) <= 1 - _required_rate(family)
-
-
 def _runs_lacking(family: Family, probes: Mapping[int, Seen], held: int | None) -> str | None:
-    """Why termination is undecided with `held` faulty hospitals, although no run failed."""
+    """Why termination is not shown to hold with `held` faulty hospitals, although no run failed."""
     question = family.question
     if not question.breaks_once or question.of in SAFETY or held is None:
         return None
-    if _is_shown(family, probe := probes[held]):
+    probe, rate = probes[held], _required_rate(family)
+    if probe.highest_rate(question.confidence) <= 1 - rate:
         return None
-    rate = _required_rate(family)
     needed = runs_to_show(rate, question.confidence)
     advice = "set 'replications'" if probe.count < needed else "draw latencies at random"
     return (
-        f"undecided with {held} faulty: a rate of {rate * 100:.0f} % takes {needed} distinct runs, "
-        f"found {probe.distinct}; {advice}"
+        f"not shown to hold with {held} faulty: a rate of {rate * 100:.0f} % takes {needed} "
+        f"distinct runs, found {probe.distinct}; {advice}"
     )
 
 

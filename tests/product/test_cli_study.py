@@ -46,13 +46,25 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> dict[str, bytes]:
     ("least", "status", "verdict"), [(1, 3, "undecided"), (2, 1, "not as expected")]
 )
 def test_an_undecided_threshold_hides_no_failed_expectation(tmp_path, least, status, verdict):
-    (tmp_path / "x.yaml").write_text(SMALL.replace(", level: 50 %", ""))
-    expect = f"expect=[{{thresholds: {{at_least: {least}}}}}]"
-    words = ("--set", "sweep.hospitals=[4]", "--set", expect, "--workers", "1")
-    done = tclearn("study", "x.yaml", *words, cwd=tmp_path)
+    """With one of four silent, three of four runs decide: a rate right at the level."""
+    stuck = "protocol.name: pbft, protocol.round_timeout: 10 min, faulty.placement: random"
+    text = SMALL.replace("of: termination", f"of: termination, {stuck}").replace("50 %", "75 %")
+    (tmp_path / "x.yaml").write_text(text)
+    claim = f"{{where: {{adversary: two-faced}}, at_least: {least}}}"
+    expect = f"expect=[{{thresholds: theory}}, {{thresholds: {claim}}}]"
+    words = ("--set", "sweep.hospitals=[4]", "--set", expect)
+    done = tclearn("study", "x.yaml", *words, "--workers", "1", cwd=tmp_path)
     assert done.returncode == status, done.stderr
     assert verdict in done.stdout.splitlines()
-    assert "a rate of 99 % takes 299 distinct runs, found 30" in " ".join(done.stdout.split())
+
+
+def test_the_table_does_not_say_that_termination_holds_after_few_runs(tmp_path):
+    (tmp_path / "x.yaml").write_text(SMALL.replace(", level: 50 %", ""))
+    done = tclearn("study", "x.yaml", "--set", "sweep.hospitals=[4]", "--workers=1", cwd=tmp_path)
+    assert done.returncode == 0, done.stderr
+    printed = " ".join(done.stdout.split())
+    assert "silent termination 1? 2" in printed
+    assert "not shown to hold with 1 faulty: a rate of 99 % takes 299 distinct runs" in printed
 
 
 def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:

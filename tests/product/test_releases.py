@@ -46,9 +46,6 @@ with which other sources say so."""
 CHANGED = {
     # A page audits its run.
     ("3c210e3", "report runs/fork *"): {"verdict": ["Audit: INVALID · As expected"]},
-    # Twenty runs do not show that termination holds.
-    ("3c210e3", "study thresholds.yaml *"): {"status": 3},
-    ("a3abdcc", "study thresholds.yaml *"): {"status": 3},
 }
 """Verdicts that differ from those of a release on purpose."""
 EXPECTED_TODAY = {

@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.scenarios.studies.findings import is_refuted
 from tclearn.scenarios.studies.plan import plan
 from tclearn.scenarios.studies.source import library, load
 from tests.system.studies import Here, run
@@ -61,12 +60,9 @@ def test_every_study_of_the_library_is_checked_as_a_whole() -> None:
 def test_a_study_of_the_library_comes_out_as_expected(name: str, tmp_path: Path) -> None:
     study = plan(load(name, REDUCED[name]))
     results = run(study, Here(), tmp_path)
-    assert not is_refuted(results)
-    undecided = [each for each in results["thresholds"] if not each["decided"]]
-    assert results["as_expected"] == (not undecided)
-    for each in undecided:  # termination with few runs: it must still break where theory says
-        assert "takes 299 distinct runs" in each["note"]
-        assert each["interval"][1] == each["theory_interval"][1]
+    assert [each for each in results["expectations"] if not each["met"]] == []
+    assert results["as_expected"]
+    assert all(each["decided"] for each in results["thresholds"])
     if study.searches:
         assert {each["agrees"] for each in results["thresholds"]} <= {True, None}
 

@@ -64,7 +64,7 @@ def test_a_leader_that_is_not_replaced_breaks_termination(tmp_path):
     """Three of four runs decide: those in which the silent hospital does not lead."""
     stuck = ("scenario.protocol.round_timeout=10 min", "faulty.placement=random", "replications=99")
     (found,) = run(planned(SPLIT, *SILENT, *stuck), Here(), tmp_path)["thresholds"]
-    assert (found["interval"], found["agrees"]) == ([None, 1], False)
+    assert (found["interval"], found["agrees"]) == ([0, 1], False)
 
 
 def halted(folder, size, runs, *more):
@@ -83,25 +83,25 @@ def halted(folder, size, runs, *more):
 def test_termination_holds_only_after_enough_runs(tmp_path, size, runs, holds):
     results = halted(tmp_path, size, runs)
     (found,), bound = results["thresholds"], (size - 1) // 3
-    assert found["interval"] == [bound if holds else None, bound + 1]
-    assert (found["decided"], found["agrees"]) == (holds, holds or None)
-    assert (results["as_expected"], is_refuted(results)) == (holds, False)
+    assert (found["interval"], found["agrees"]) == ([bound, bound + 1], True)
+    assert (found["provisional"] is None) == holds
+    assert results["expectations"][0]["found"].endswith("provisionally") != holds
 
 
 def test_repeated_runs_do_not_show_termination(tmp_path):
     constant = "scenario.network.latency={distribution: constant, value: 40 ms}"
     (found,) = halted(tmp_path, 4, 299, constant)["thresholds"]
-    assert not found["decided"]
-    assert found["note"].endswith("draw latencies at random")
+    assert found["provisional"].endswith("draw latencies at random")
 
 
 @pytest.mark.parametrize(
     ("claim", "refuted"),
     [("at_least: 1", False), ("at_least: 2", True), ("located: 2", True), ("located: never", True)],
 )
-def test_few_runs_refute_a_claim_but_do_not_confirm_it(tmp_path, claim, refuted):
+def test_few_runs_refute_a_claim_but_never_say_that_it_holds(tmp_path, claim, refuted):
     results = halted(tmp_path, 4, 2, f"expect=[{{thresholds: {{{claim}}}}}]")
-    assert (results["as_expected"], is_refuted(results)) == (False, refuted)
+    assert is_refuted(results) == refuted
+    assert "no failure yet with 1, broken with 2" in results["expectations"][0]["found"]
 
 
 def test_the_deadline_counts_timeouts_after_the_network_has_healed():
