@@ -8,7 +8,6 @@ import numpy as np
 from tclearn.fl.cohort import Dataset, Division, Preparation, Samples, cohort_of, fitted_on
 from tclearn.fl.cohort.arrivals import blocks_by_date, blocks_by_rate, drifted, first_block
 from tclearn.fl.cohort.dataset import Labels, Rows
-from tclearn.fl.cohort.division import HospitalRows
 from tclearn.fl.cohort.expert_sets import expert_rows
 from tclearn.fl.cohort.timeline import NEVER, Calendar, PatientIds, RecordSet, Timeline
 from tclearn.fl.cohort.units import units_of
@@ -106,12 +105,13 @@ def _experts_apart(
     if not fraction_ppm:
         return division, ()
     hospitals, experts = [], []
-    for train, local in division.hospitals:
+    for rows in division.hospitals:
+        train = rows.train
         try:
             chosen = expert_rows(patients[train], fraction_ppm, generator)
         except DataError as error:
             raise MisfitError(("data", "expert_fraction"), str(error)) from None
-        hospitals.append(HospitalRows(train[np.flatnonzero(~chosen)], local))
+        hospitals.append(rows._replace(train=train[np.flatnonzero(~chosen)]))
         experts.append(train[np.flatnonzero(chosen)])
     return replace(division, hospitals=tuple(hospitals)), experts
 
