@@ -1,4 +1,4 @@
-"""Ten unsafe mutants that were written after the searches, which were not tuned to them."""
+"""Ten mutants that aim at safety, written after the searches, which were not tuned to them."""
 
 from tclearn.consensus.judging import JudgingNode
 from tclearn.consensus.protocols.majority import MajorityNode

@@ -94,6 +94,12 @@ def test_a_fault_that_needs_four_ballots_stalls_only_the_broken_protocol():
     assert execute(testbed, case).decisions
 
 
+def test_the_search_finds_a_vote_that_counts_for_other_ballots():
+    with MUTANTS["scp-commit-any-range"].applied():
+        run, _ = attacked(prepare_testbed(system("scp", 4)), 1, 400, seed=2)
+    assert run.violation.property is Property.TERMINATION
+
+
 def test_a_value_that_returns_after_its_rival_is_a_reversal():
     testbed, case = prepare_testbed(system("scp", 4)), parse_schedule(FOUR_BALLOTS, 4)
     runs = [execute(testbed, Schedule(case.setup, case.moves[:end])) for end in (29, None)]

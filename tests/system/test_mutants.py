@@ -44,7 +44,11 @@ QUICK = (
 )
 
 
-@pytest.mark.parametrize("name", MUTANTS if CAMPAIGN else QUICK)
+CAUGHT = [name for name in MUTANTS if name != "scp-commit-any-range"]
+"""That one takes another seed: see test_exploration_guided.py."""
+
+
+@pytest.mark.parametrize("name", CAUGHT if CAMPAIGN else QUICK)
 def test_explore_as_typed_catches_a_mutant(name):
     assert explore(MUTANTS[name]).violated
 
