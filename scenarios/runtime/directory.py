@@ -27,15 +27,15 @@ from .barrier import Barrier, forget_barriers, go_back, keep_barrier, remove_led
 SCENARIO_FILE = "scenario.yaml"
 """The resolved scenario, every default spelled out."""
 INPUTS_FOLDER = "inputs"
-"""The files that the scenario names, but for the data."""
+"""Copies of the files that the scenario names, except the data."""
 TRACE_FILE = "trace.jsonl"
-"""What was sent, delivered and decided."""
+"""The trace of messages and decisions."""
 METRICS_FOLDER = "metrics"
 """Tables as CSV."""
 
 
 class RunStore(Protocol):
-    """Where a run keeps what it makes while it goes on."""
+    """The storage of a run in progress."""
 
     @property
     def trace(self) -> Path | None:
@@ -48,15 +48,15 @@ class RunStore(Protocol):
         ...
 
     def seal(self, key: bytes) -> None:
-        """Keep models and proofs so that one needs this key to read them."""
+        """Encrypt models and proofs with this key."""
         ...
 
     def store(self, instance: str) -> LedgerStore:
-        """What an instance keeps; after a crash it is the same."""
+        """The storage of an instance, which survives its crashes."""
         ...
 
     def forget(self, instance: str) -> None:
-        """Keep nothing of an instance that the coalition never heard of."""
+        """Remove the storage of an instance that never joined."""
         ...
 
     def keep_private(
@@ -66,7 +66,7 @@ class RunStore(Protocol):
         ...
 
     def keep_barrier(self, barrier: Barrier) -> None:
-        """Keep what is needed to go on from here, while no file is open."""
+        """Save the state needed to resume from here; no file may be open."""
         ...
 
     def keep_evidence(self, name: str, evidence: Evidence) -> None:
@@ -75,7 +75,7 @@ class RunStore(Protocol):
 
 
 class MemoryRun:
-    """A run of which nothing is left but its outcome."""
+    """A run in memory, of which only the outcome remains."""
 
     trace = None
 
@@ -87,14 +87,14 @@ class MemoryRun:
         self._stores: dict[str, MemoryLedger] = {}
 
     def seal(self, key: bytes) -> None:
-        """Nobody else reads this memory."""
+        """Encrypt nothing: no other party reads this memory."""
 
     def store(self, instance: str) -> MemoryLedger:
-        """What an instance keeps."""
+        """The storage of an instance."""
         return self._stores.setdefault(instance, MemoryLedger())
 
     def forget(self, instance: str) -> None:
-        """Keep nothing of an instance that the coalition never heard of."""
+        """Remove the storage of an instance that never joined."""
         self._stores.pop(instance, None)
 
     def keep_private(
@@ -103,7 +103,7 @@ class MemoryRun:
         """Keep nothing: only an auditor reads these files."""
 
     def keep_barrier(self, barrier: Barrier) -> None:
-        """Keep nothing: who is killed has lost its memory."""
+        """Save nothing: a run in memory cannot be resumed."""
 
     def keep_evidence(self, name: str, evidence: Evidence) -> None:
         """Keep a proof of misconduct; the first of a name stays."""
@@ -136,15 +136,15 @@ class RunDirectory(ResultDirectory):
         return BlobStore(self.blobs)
 
     def seal(self, key: bytes) -> None:
-        """Seal the models and proofs from the first one on."""
+        """Encrypt all models and proofs with this key."""
         seal_store(self.blobs, key)
 
     def store(self, instance: str) -> DiskLedger:
-        """What an instance keeps in its folder."""
+        """The storage of an instance in its folder."""
         return DiskLedger(self.ledger(instance))
 
     def keep_barrier(self, barrier: Barrier) -> None:
-        """Keep what is needed to go on from here, while no file is open.
+        """Save the state needed to resume from here; no file may be open.
 
         Raises:
             StoreError: When it cannot be written.
@@ -160,11 +160,11 @@ class RunDirectory(ResultDirectory):
             write_private(folder / name, content, durable=durable)
 
     def forget_barriers(self) -> None:
-        """Keep nothing to go on from: the run has come to its end."""
+        """Remove the saved barriers of a finished run."""
         forget_barriers(self.path)
 
     def go_back(self) -> Barrier:
-        """Put the ledgers back to the last barrier.
+        """Restore the ledgers to their state at the last barrier.
 
         Raises:
             StoreError: When there is none, or it cannot be done.
@@ -172,7 +172,7 @@ class RunDirectory(ResultDirectory):
         return go_back(self.path, self.path / LEDGER_FOLDER)
 
     def forget(self, instance: str) -> None:
-        """Keep nothing of an instance that the coalition never heard of."""
+        """Remove the folder of an instance that never joined."""
         with suppress(OSError, StoreError):
             remove_ledger(self.ledger(instance))
 
