@@ -34,7 +34,7 @@ def is_over(segment: RunSegment, hosts: Hosts, awaited: Set[str]) -> bool:
 
 
 def links_after(links: Links, barrier: Barrier | None) -> Links:
-    """The network after a barrier: the same, with chances of its own."""
+    """The network after a barrier: the same links, with new random streams."""
     if barrier is None:
         return links
     return replace(links, seed=stream_seed(links.seed, "barrier", barrier.height))

@@ -24,10 +24,9 @@ from .outcome import InstanceRow, Outcome, RoundRow, StageRow
 
 @dataclass(frozen=True, slots=True)
 class End:
-    """How a run stopped."""
+    """The reason why a run stopped."""
 
     ending: Ending
-    """Why."""
     signal: int | None = None
     """The signal that stopped it, if one came."""
 
@@ -92,9 +91,9 @@ def conclude(
 
 
 def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) -> Counter[str]:
-    """The updates of each hospital and its twin.
+    """The number of updates of each hospital and its twin.
 
-    Its book also has those from before a resumption; the monitor also sees unbooked ones.
+    The budget book also has those from before a resumption; the monitor also sees unbooked ones.
     """
     seen = Counter(row.instance for row in monitor.recorder.updates.rows())
     sent: Counter[str] = Counter()
@@ -104,7 +103,7 @@ def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) ->
 
 
 def _findings(monitor: RunMonitor, end: End, reason: str) -> Mapping[Invariant, Finding]:
-    """The verdicts on all invariants; on secrecy where something was hidden."""
+    """The status of all invariants, including secrecy if updates were hidden."""
     why = f"{reason};" if reason else "when the run stopped,"
     running = end.ending is not Ending.FINISHED
     findings = monitor.checker.findings(still_running=running, why=why)
@@ -112,7 +111,7 @@ def _findings(monitor: RunMonitor, end: End, reason: str) -> Mapping[Invariant, 
 
 
 def _reason(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> str:
-    """Why a run stopped by itself before its end; empty if it did not."""
+    """The reason why a run stopped early without a signal; empty if it did not."""
     since = f"slot {rounds[-1].height}" if rounds else "the beginning"
     match ending:
         case Ending.TIME_LIMIT:

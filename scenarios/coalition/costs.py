@@ -14,9 +14,9 @@ from ..scenario.yaml_places import read_yaml
 PROFILES = Path(__file__).parent.parent / "costs"
 """The profiles that come with the program."""
 DEFAULT = "default"
-"""Says what a profile leaves out."""
+"""The profile that supplies missing keys."""
 _LATER = {"mask_parameter_ns", "encrypt_ns", "decrypt_ns", "add_ns"}
-"""What a profile may leave out: those of tclearn 0.1.0 do not have all of them."""
+"""The keys that a profile may omit, because those of tclearn 0.1.0 lack them."""
 NANOSECONDS_MAX = 10**12
 """The largest cost: about a quarter of an hour."""
 
@@ -34,21 +34,21 @@ class CostProfile:
     verify_ns: int
     """Verifying one signature."""
     prove_ns: int
-    """Proving a norm, of however few parameters."""
+    """The fixed part of proving a norm."""
     prove_parameter_ns: int
-    """The same, for each parameter beside."""
+    """Proving a norm, per parameter."""
     check_ns: int
-    """Verifying such a proof, of however few parameters."""
+    """The fixed part of verifying such a proof."""
     check_parameter_ns: int
-    """The same, for each parameter beside."""
+    """Verifying it, per parameter."""
     mask_parameter_ns: int
     """One mask of an update, for each parameter; there is one for each member."""
     encrypt_ns: int
     """Encrypting under a joint key, for each ciphertext."""
     decrypt_ns: int
-    """A holder's part of the decryption of a sum, for each ciphertext."""
+    """A holder's decryption share, per ciphertext."""
     add_ns: int
-    """Checking and adding up what others have encrypted, for each ciphertext."""
+    """Checking and adding the ciphertexts of others, per ciphertext."""
 
     def train_us(self, sample_count: int, epoch_count: int) -> int:
         """Simulated microseconds of a training."""
@@ -67,7 +67,7 @@ class CostProfile:
         return (self.check_ns + self.check_parameter_ns * parameter_count) // 1000
 
     def mask_us(self, parameter_count: int, mask_count: int) -> int:
-        """Simulated microseconds of so many masks."""
+        """Simulated microseconds of this many masks."""
         return self.mask_parameter_ns * parameter_count * mask_count // 1000
 
     def encrypt_us(self, ciphertext_count: int) -> int:
@@ -75,11 +75,11 @@ class CostProfile:
         return self.encrypt_ns * ciphertext_count // 1000
 
     def decrypt_us(self, ciphertext_count: int) -> int:
-        """Simulated microseconds of a holder's part of a decryption."""
+        """Simulated microseconds of a holder's decryption share."""
         return self.decrypt_ns * ciphertext_count // 1000
 
     def add_us(self, ciphertext_count: int) -> int:
-        """Simulated microseconds of adding up so many ciphertexts of others."""
+        """Simulated microseconds of adding this many ciphertexts of others."""
         return self.add_ns * ciphertext_count // 1000
 
     @property

@@ -47,11 +47,11 @@ from .wire.messages import Draft
 from .wire.sealing import absent_core, accepted_core, end_of, rejected_core
 
 UNSIGNED: Final = b""
-"""What stands in the place of every signature."""
+"""The stand-in for every signature."""
 
 
 def why_not(scenario: Scenario) -> str | None:
-    """Return what of a scenario is more than learning; None where nothing is."""
+    """Return the part of a scenario that needs more than learning; None if there is none."""
     protocol = scenario.protocol
     if protocol.name == "authority" or protocol.rule == "quorum-sets":
         return "protocol: these quorum sets need more than a count of verdicts"
@@ -77,7 +77,7 @@ def why_not(scenario: Scenario) -> str | None:
 
 
 class _Run:
-    """The hospitals around one chain that nobody signs."""
+    """The hospitals around one unsigned chain."""
 
     def __init__(self, scenario: Scenario, coalition: Coalition) -> None:
         self._scenario, self._coalition = scenario, coalition
@@ -125,7 +125,7 @@ class _Run:
         self._decide(*self._candidate())
 
     def _candidate(self) -> tuple[Body | None, Mapping[NodeId, Validated]]:
-        """What the leader of the slot proposes, if anything, and what each hospital says of it."""
+        """The leader's candidate, if any, and each hospital's verdict on it."""
         state, leader = self.state, self.state.leader
         slot = state.height + 1
         motion = self._pools[leader].next_motion(state)
@@ -183,7 +183,7 @@ class _Run:
     def _judged(
         self, slot: int, name: Digest, made: Candidate, refused: tuple[tuple[str, int], ...]
     ) -> Iterator[tuple[NodeId, Validated]]:
-        """What each hospital measures; what all measure alike is measured once."""
+        """Each hospital's measurement; measurements that are equal for all are made once."""
         found = self._plan.measure(made.file, made.claim)
         for node, learner in self._learners.items():
             said = learner.judge(found)
@@ -191,7 +191,7 @@ class _Run:
             yield node, Validated(slot, name, said.accept, said.reason.value, scores)
 
     def _decide(self, body: Body | None, judged: Mapping[NodeId, Validated]) -> None:
-        """Count the verdicts, and put what they justify on the chain."""
+        """Count the verdicts, and append the outcome that they justify."""
         state, leader, trust = self.state, self.state.leader, self._coalition.trust
         if body is None:
             core = absent_core(state, self._scenario.protocol.proposal_timeout_us)
@@ -211,7 +211,7 @@ class _Run:
         self._append(Block(core, Seal(verdicts=tuple(verdicts), votes=votes)))
 
     def _told(self, node: NodeId, said: Validated, leader: NodeId) -> Validated:
-        """What a hospital says it has found; a liar something else."""
+        """The verdict that a hospital reports, which is false if it lies."""
         return self._liars[node].judge(said, leader) if node in self._liars else said
 
     def _append(self, block: Block) -> None:

@@ -24,15 +24,15 @@ class RoundRow:
     height: int
     """Height, slot and round in one."""
     type: RecordType
-    """What was recorded."""
+    """The type of the block."""
     proposer: str
-    """Who proposed it; empty when nobody did."""
+    """The proposer; empty if there was none."""
     authors: tuple[str, ...]
-    """Whose updates the candidate combines."""
+    """The authors of the candidate's updates."""
     global_score: int | None
     """The candidate's score on G, in millionths."""
     global_loss: float | None
-    """Its mean cross-entropy on G (natural logarithm); None where it is no model of ours."""
+    """Its mean cross-entropy on G (natural logarithm); None if it is no valid model."""
     accept_count: int
     """Verdicts for it in the seal."""
     reject_reasons: Mapping[str, int]
@@ -42,14 +42,14 @@ class RoundRow:
     decided_us: int
     """Simulated time of the record."""
     about: str = ""
-    """Whom a notice is about, and what it says of them."""
+    """The subject of a notice, and its content."""
     member_count: int = 0
     """Members that could judge it."""
 
 
 @dataclass(frozen=True, slots=True)
 class DefenceRow:
-    """What the ledger required of the updates of one round."""
+    """The ledger's rules for the updates of one round."""
 
     bound_step: int
     """The step of the adaptive bound."""
@@ -66,11 +66,9 @@ class VerdictRow:
     slot: int
     """The round."""
     instance: str
-    """Who judged."""
+    """The validating instance."""
     accept: bool
-    """The judgement."""
     reason: str
-    """Why."""
     global_score: int | None
     """Score on G, in millionths."""
     local_score: int | None
@@ -96,27 +94,26 @@ class InstanceRow:
     busy_us: int
     """Simulated time it spent computing."""
     sent: Traffic
-    """What it sent."""
+    """Its traffic."""
 
 
 @dataclass(frozen=True, slots=True)
 class StageRow:
-    """What one instance spent on one stage of its work: computing time, or what it sent for it."""
+    """The computing time or the traffic of one instance in one stage of its work."""
 
     instance: str
     """Its name."""
     stage: Work | Purpose
-    """What it was spent on."""
     busy_us: int = 0
     """Simulated time it spent computing."""
     sent: Traffic = field(default_factory=Traffic)
-    """What it sent; parts of other messages count as bytes alone."""
+    """Its traffic; parts of other messages count as bytes alone."""
     sealed: bool = False
-    """Whether messages are sealed."""
+    """Whether messages are encrypted."""
 
     @property
     def clear_bytes(self) -> int:
-        """Bytes of it that whoever taps a link can read: all or nothing."""
+        """The bytes that an eavesdropper can read: all or none."""
         return 0 if self.sealed else self.sent.size_bytes
 
 
@@ -131,24 +128,24 @@ class Outcome:
     findings: Mapping[Invariant, Finding]
     """The verdict on each invariant."""
     expected: Mapping[Invariant, Status]
-    """What the scenario's author expects."""
+    """The expectations of the scenario's author."""
     rounds: tuple[RoundRow, ...]
     """One row per height."""
     verdicts: tuple[VerdictRow, ...]
     """One row per verdict."""
     updates: tuple[UpdateRow, ...]
-    """One row per update that was handed in."""
+    """One row per submitted update."""
     instances: tuple[InstanceRow, ...]
     """One row per instance, in the order of their names."""
     stages: tuple[StageRow, ...]
     """One row per instance and stage that cost it anything."""
     traffic: Mapping[tuple[str, str], Traffic]
-    """What went from whom to whom."""
+    """The traffic by sender and receiver."""
     accused: Mapping[str, int]
-    """By node, how many of its lies honest hospitals can prove, each counted once."""
+    """By node, the number of its violations that honest hospitals can prove."""
     suspected: Mapping[str, tuple[str, ...]]
-    """Who took part whenever an encrypted sum did not open, and by whom that was seen: no proof.
-    Where it may be one of several, these are named together."""
+    """The nodes that took part in every failed decryption, with their observers; this is no proof.
+    Nodes that cannot be told apart are named together."""
     quarantined_honest: tuple[str, ...]
     """Hospitals that were quarantined though they neither lied nor poisoned."""
     first_score: int
@@ -168,7 +165,7 @@ class Outcome:
     time_us: int
     """Simulated time of the last event."""
     ending: Ending
-    """Why the run stopped."""
+    """The reason why the run stopped."""
     reason: str
     """The same in words, where it stopped before its end by itself; empty otherwise."""
     stopped_by: int | None
@@ -176,9 +173,9 @@ class Outcome:
     model: bytes
     """The model accepted last."""
     on_test: OnTest | None = None
-    """What the model accepted last does on T; None where there is no T."""
+    """The scores of the last accepted model on T; None without T."""
     given_away: PrivacyLoss | None = None
-    """What updates say of patients, at most; None where they are not noised."""
+    """An upper bound on the privacy loss; None if updates are not noised."""
     defences: tuple[DefenceRow, ...] = ()
     """One row per round."""
 

@@ -51,18 +51,18 @@ Stopped = Callable[[], int | None]
 
 
 class Follower(Protocol):
-    """Looks on as a run happens, and sees more than the trace keeps."""
+    """Observes a run in more detail than the trace."""
 
     def stepped(
         self, instance: str, time_us: int, event: Input, outputs: tuple[Output, ...]
     ) -> None:
-        """An instance's node took an input in; what it wants done is carried out after this."""
+        """A node has processed an input; its outputs are carried out after this call."""
 
     def traced(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
         """A line was added to the trace."""
 
     def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
-        """An instance put a message on its way."""
+        """An instance sent a message."""
 
 
 def simulate(
@@ -268,7 +268,7 @@ def _plan_of(scenario: Scenario, coalition: Coalition, rounds: RoundNumbers) -> 
 
 @dataclass(frozen=True, slots=True)
 class _Followed:
-    """A node whose steps somebody sees."""
+    """A node whose steps a follower observes."""
 
     node: Node
     instance: str
@@ -282,11 +282,10 @@ class _Followed:
 
 
 def _run(clock: Clock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped) -> End:
-    """Let events happen until nothing new is left, or time is up, or a signal comes.
+    """Run events until none is new, the time is up, or a signal arrives.
 
-    Once the correct hospitals are done, the others get as long as a slot waits for its candidate:
-    what is under way arrives, witnesses cosign the last heads, and a hospital that is merely behind
-    comes to its end.
+    Once the correct hospitals are done, the others get one proposal timeout: messages in flight
+    arrive, witnesses cosign the last checkpoints, and a lagging hospital reaches its end.
     """
     limit_us = scenario.time_limit_us
     signal: int | None = None

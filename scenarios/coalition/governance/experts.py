@@ -22,7 +22,7 @@ class Experts:
         self._decided: set[tuple[Digest, int]] = set()
 
     def settle(self, notice: OpinionNotice) -> None:
-        """Take in a decided opinion of this hospital."""
+        """Note a decided opinion of this hospital."""
         self._decided.add((notice.model, notice.rating))
 
     def opinion(self, asked: Opinion, state: ChainState) -> OpinionNotice | None:

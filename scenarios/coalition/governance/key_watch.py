@@ -29,7 +29,7 @@ class KeyWatch:
         self._under_replaced_key: dict[NodeId, list[int]] = {}
 
     def settle(self, core: Core) -> None:
-        """Take in a block."""
+        """Process a new block."""
         node, own = self._mine.node, self._mine.own_updates
         match core.body:
             case ModelCandidate(updates=entries):

@@ -108,7 +108,7 @@ class NoticePool:
             self.settle(block)
 
     def settle(self, block: Block) -> None:
-        """Close what the coalition has decided, whichever way."""
+        """Close the requests that the coalition has decided, whichever way."""
         body = block.core.body
         if self.recalls is not None:
             self.recalls.settle(block.core)
@@ -136,7 +136,7 @@ class NoticePool:
         return body.member is None or body.member.voting_key not in told
 
     def ask(self) -> Effects:
-        """Ask for what is due, in the slot after the one that opens."""
+        """Send the due requests, for the slot after the one that opens."""
         mine, state = self._mine, self._mine.replica.state
         examining = () if self.recalls is None else self.recalls.examine(state)
         notice = next(filter(None, self._requests(state)), None)
@@ -166,9 +166,9 @@ class NoticePool:
     def keep(self, _: str, message: NoticeMessage) -> Effects:
         """Keep a request until its slot: one notice of each kind per author.
 
-        The key that counts is the one that its author has in that slot. The blocks until then may
-        change it, so nothing is refused for its signature here; but what is not signed with the key
-        that is known by now gives way to whatever comes later, so that no forgery keeps a place.
+        The author's key in that slot counts, and the blocks until then may change it. No request is
+        therefore refused for its signature here. A request that the currently known key did not
+        sign gives way to any later one, so a forgery cannot displace a genuine request.
         """
         state = self._mine.replica.state
         self._asked = {slot: kept for slot, kept in self._asked.items() if slot > state.height}
@@ -223,7 +223,7 @@ class NoticePool:
         return said is not None and message.turn > self._decided.get(said, -AHEAD) + AHEAD
 
     def judge(self, slot: int, name: Digest, core: Core, state: ChainState) -> Validated:
-        """This hospital's verdict on what another asks for."""
+        """This hospital's verdict on another's request."""
         notice = core.body
         if isinstance(notice, RollBackNotice) and notice.recall is not None:
             basis = None if self.recalls is None else self.recalls.support(notice, state)

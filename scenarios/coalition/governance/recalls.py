@@ -47,7 +47,7 @@ class RecallDesk:
         self._refused_end_count = 0
 
     def settle(self, core: Core) -> None:
-        """Take in a block."""
+        """Process a new block."""
         self._keys.settle(core)
         match core.type, core.body:
             case RecordType.ROLL_BACK, _:
@@ -137,7 +137,7 @@ class RecallDesk:
     # As a voter
 
     def support(self, notice: RollBackNotice, state: ChainState) -> str | None:
-        """On which basis this hospital votes for a recall; None if it votes against."""
+        """The basis on which this hospital votes for a recall; None if it votes against."""
         evidence = notice.recall
         if evidence is None or notice.reason == UNLEARNING:  # that reason selects other rules
             return None

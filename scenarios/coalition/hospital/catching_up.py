@@ -66,7 +66,7 @@ class CatchUp:
 
     @handles(MissedAnswer)
     def _adopt(self, _: str, answer: MissedAnswer) -> Iterator[Effect]:
-        """Append blocks up to the first invalid one, then take in the statements."""
+        """Append blocks up to the first invalid one, then process the statements."""
         replica = self._mine.replica
         before = replica.state.height
         if answer.model:
@@ -126,7 +126,7 @@ class CatchUp:
 def check_files(
     block: Block, files: Sequence[bytes], genesis: Block, history: Sequence[Membership] = ()
 ) -> None:
-    """Check that files are those that a block names, and of evidence that it is evidence.
+    """Check that files are those that a block names, and that evidence is valid.
 
     Raises:
         Violation: ``BAD_FILE``, or as `check_exhibit`.

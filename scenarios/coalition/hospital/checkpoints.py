@@ -16,11 +16,11 @@ from ..wire.handlers import handles
 from ..wire.messages import CosignatureMessage, HeadMessage
 
 HEADS: Final = "heads"
-"""The key under which the heads are sent, once ours is signed."""
+"""The key of the timer after which the signed checkpoint is sent."""
 
 
 class CosigningExchange:
-    """Asks the others to cosign our heads, and cosigns theirs."""
+    """Asks the others to cosign this hospital's checkpoints, and cosigns theirs."""
 
     def __init__(self, mine: Incarnation) -> None:
         self._mine = mine
@@ -28,7 +28,7 @@ class CosigningExchange:
         self._instances_of = lru_cache(len(mine.config.peers))(mine.config.instances_of)
 
     def publish(self) -> Effects:
-        """Sign a checkpoint of our log if one is due; `ask` follows when it is signed."""
+        """Sign a checkpoint if one is due; `ask` follows when it is signed."""
         mine, state = self._mine, self._mine.replica.state
         due = state.ended or state.height % mine.shared.scenario.ledger.checkpoint_every == 0
         if not due or mine.node not in state.logs:
@@ -37,7 +37,7 @@ class CosigningExchange:
         return (Compute(mine.signing, HEADS, None),)
 
     def ask(self, peers: Sequence[str] | None = None) -> Effects:
-        """Send our head to those who have not cosigned it."""
+        """Send the checkpoint to the witnesses that have not cosigned it."""
         asked = self._mine.config.peers if peers is None else peers
         heads = (
             (peer, self._cosigner.head_for(NodeId(hospital_of(peer)), self._mine.replica.log))
@@ -47,7 +47,7 @@ class CosigningExchange:
 
     @handles(HeadMessage, CosignatureMessage)
     def _receive(self, _: str, message: HeadMessage | CosignatureMessage) -> Effects:
-        """Answer as a witness, or take a witness' answer in."""
+        """Answer as a witness, or process a witness's answer."""
         mine, state = self._mine, self._mine.replica.state
         if mine.node not in state.members.nodes and mine.node not in state.logs:
             return ()

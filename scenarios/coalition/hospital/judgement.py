@@ -27,21 +27,21 @@ from ..sums.epochs import holds
 from ..wire.messages import EXHIBIT_SIGNATURES, Draft
 
 COMBINED_REASON = "not-combined"
-"""Reason of a verdict on a model that is not what the updates of its round make."""
+"""Reason of a verdict on a model that is not the aggregate of its round's updates."""
 DIRECTION_REASON = "direction"
 """Reason of a verdict on a collection whose direction is not that of the gradient on G."""
 END_REASON = "end"
-"""Reason of a verdict on an end candidate that is not what this replica holds."""
+"""Reason of a verdict on an end candidate that differs from this replica."""
 KEYS_REASON = "keys"
 """Reason of a verdict on new keys that are not those which this hospital holds."""
 PENDING_REASON = "evidence"
 """Reason of a verdict on an end while this hospital holds evidence that is not on the ledger."""
 PACKETS_REASON = "packets"
-"""Reason of a verdict on a collection that this hospital could not help to open."""
+"""Reason of a verdict on a collection that this hospital could not help to unmask."""
 REFUSALS_MAX = SCORE_COUNT_MAX - 4
-"""Refused updates that a verdict names, beside the scores on G and L and how usual they are."""
+"""The limit on refused updates that a verdict names, in addition to its scores."""
 SUM_REASON = "sum"
-"""Reason of a verdict on a model that is not its base and the mean of what was proven."""
+"""Reason of a verdict on a model that is not its base plus the mean of the proven updates."""
 
 
 def judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Validated]:
@@ -90,7 +90,7 @@ def _judge_model(
 
 
 def _is_pending(evidence: EvidencePool, state: ChainState) -> bool:
-    """Whether this hospital holds evidence that somebody else than the culprit may still bring."""
+    """Whether this hospital holds evidence that a leader other than the culprit may propose."""
     motion = evidence.next_motion(state)
     if motion is None or not isinstance(motion[0], EvidenceNotice):
         return False
@@ -98,11 +98,10 @@ def _is_pending(evidence: EvidencePool, state: ChainState) -> bool:
 
 
 def _refused(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Mapping[str, int] | None:
-    """Combine the updates of a round again, and name whose are refused.
+    """Aggregate the updates of a round again, and name the authors of the refused ones.
 
-    Returns:
-        A score for each author whose update this hospital refuses, too; None where the candidate
-        is not what the updates make.
+    The result has a score for each author whose update this hospital refuses too. It is None if the
+    candidate is not the aggregate.
     """
     learner = slot.learner
     if not learner.combines:
@@ -129,6 +128,6 @@ def _refused(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Mapping[str
 
 
 def judge_end(slot: int, name: Digest, candidate: EndCandidate, state: ChainState) -> Validated:
-    """Judge an end candidate by what this replica holds."""
+    """Compare an end candidate with this replica."""
     sound = EndCandidate(slot, state.accepted_count, state.model.tensors) == candidate
     return Validated(slot, name, sound, REASON_SOUND if sound else END_REASON, ())

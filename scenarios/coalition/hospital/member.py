@@ -278,7 +278,7 @@ class Hospital:
     # Messages
 
     def describe(self, message: WireMessage) -> Mapping[str, Word] | None:
-        """What the trace says of a message that arrives."""
+        """The fields of the trace line for a delivery."""
         label = message.label
         return None if label is None else {"kind": label[0], "by": label[1], "slot": message.slot}
 

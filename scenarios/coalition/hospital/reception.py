@@ -36,7 +36,7 @@ from ..wire.verifier import Verifier
 
 
 def check_update(slot: Slot, message: UpdateMessage) -> None:
-    """Check the signature and the entry of an update; `Aggregation.check` checks its content.
+    """Check an update's signature and entry; `Aggregation.check` checks its content.
 
     Raises:
         SignatureError: Its author did not sign it.
@@ -75,11 +75,11 @@ def _accuse_of_false_counts(slot: Slot, draft: Draft) -> None:
 
 
 def received_draft(slot: Slot, message: StatementMessage, proposal: Proposal) -> Draft:
-    """A proposal's draft, if it follows our chain and is what its leader signed.
+    """A proposal's draft, if it follows this chain and its leader signed it.
 
-    What is recorded must be there to be audited, accepted or not: so the files of models and of
-    evidence, and the signatures of the authors, are checked before anybody judges. The model that
-    hidden updates make is judged by what lies beside their collection.
+    Every recorded candidate must be auditable, accepted or not. The files of models and evidence,
+    and the authors' signatures, are therefore checked before validation. A model from masked
+    updates is checked against the files of their collection.
 
     Raises:
         SignatureError: When an author did not sign.
@@ -113,7 +113,7 @@ def received_draft(slot: Slot, message: StatementMessage, proposal: Proposal) ->
 
 
 def _check_handed_in(slot: Slot, draft: Draft) -> None:
-    """Check that the updates a leader shows are what their authors signed, each once.
+    """Check that the updates attached by a leader are signed by their authors, each once.
 
     Raises:
         SignatureError: One was not signed.
@@ -149,15 +149,11 @@ def check_proofs(
     verifier: Verifier,
     collected: CollectionFiles | None = None,
 ) -> None:
-    """Check the proofs of a candidate's updates, and that its total is what was proven.
+    """Check the proofs of a candidate's updates, and that its total opens their commitments.
 
-    Args:
-        core: The block to be.
-        files: Its total and its proof files, in the order of the updates; of a collection the
-            masked sum, the proof files and the pledges.
-        state: The chain before it.
-        verifier: Remembers what it verified.
-        collected: What lies beside the collection in the block before.
+    `files` are the total and the proof files, in the order of the updates. For a collection they
+    are the masked sum, the proof files and the pledges. `collected` has the files of the collection
+    in the block before.
 
     Raises:
         Violation: ``BAD_PROOF_FILE``, ``BAD_PROOF`` or ``BAD_TOTAL``.
@@ -195,7 +191,7 @@ def _check_collection(
     state: ChainState,
     verifier: Verifier,
 ) -> None:
-    """Check the proofs and pledges of hidden updates, and that their masked sum can be one."""
+    """Check the proofs and pledges of masked updates, and the form of their masked sum."""
     count = len(candidate.updates)
     if len(files) != 1 + 2 * count:
         raise Violation("BAD_PROOF_FILE", "a masked sum, proofs and pledges", "other files")

@@ -18,12 +18,12 @@ from tclearn.fl.validate import (
 from .plan import TrainingPlan
 
 FIRST_BAR = AcceptanceThreshold(0, 0)
-"""The bar before a model was accepted: any sound candidate may be the first."""
+"""The threshold before a model was accepted: any sound candidate may be the first."""
 
 
 @dataclass(frozen=True, slots=True)
 class Judge:
-    """How one hospital judges candidates; an audit that judges again asks the same judge."""
+    """One hospital's validation of candidates; an audit at L4 uses the same."""
 
     plan: TrainingPlan
     """The checks and thresholds for candidates."""
@@ -31,11 +31,11 @@ class Judge:
     """The hospital's own L."""
 
     def validate(self, file: bytes, claimed: ModelClaim, bar: AcceptanceThreshold) -> Validation:
-        """Judge a candidate on G, then on L, against a bar."""
+        """Validate a candidate on G, then on L, against a threshold."""
         return self.judge(self.plan.measure(file, claimed), bar)
 
     def judge(self, measured: Measured | Validation, bar: AcceptanceThreshold) -> Validation:
-        """Judge what was measured on G, then on L, against a bar."""
+        """Compare a measurement on G with a threshold, then validate on L."""
         plan = self.plan
         found = judge(
             plan.model, measured, bar, plan.thresholds, self.local_set, checks=plan.checks
@@ -66,13 +66,7 @@ class Judge:
         global_score: int,
         local_score: int | None = None,
     ) -> AcceptanceThreshold:
-        """The bar after the coalition has accepted this model.
-
-        Args:
-            bar: The bar before.
-            file: The model.
-            global_score: Its score on G, in millionths.
-            local_score: That on L, where it is known already.
+        """The threshold after the coalition has accepted this model; scores are in millionths.
 
         Raises:
             WeightsError: The file does not hold the plan's model.
@@ -85,7 +79,7 @@ class Judge:
         return AcceptanceThreshold(best, local_score, global_score, file, bar.changes)
 
     def tried(self, bar: AcceptanceThreshold, file: bytes) -> AcceptanceThreshold:
-        """The bar after a candidate was put to the vote, whatever became of it."""
+        """The threshold after a candidate was put to the vote, whatever the outcome."""
         plan = self.plan
         sets = plan.global_set, self.local_set
         return after_candidate(plan.model, plan.thresholds, bar, file, *sets)

@@ -34,7 +34,7 @@ _RANDOMNESS_LABEL = "tclearn/proof-randomness/v1"
 
 @dataclass(frozen=True, slots=True)
 class Proven:
-    """An update with what goes with it."""
+    """An update with its proof."""
 
     entry: UpdateEntry
     """The ledger's entry, with the digest of the commitment."""
@@ -46,17 +46,17 @@ class Proven:
 
 @dataclass(frozen=True, slots=True)
 class Norm:
-    """How a coalition's updates become integers, and what is proven of them."""
+    """The quantisation of a coalition's updates, and the rule for their proofs."""
 
     quantizer: Quantizer
     """The map."""
     rule: NormRule
     """The rule of the genesis."""
     encrypted: bool = False
-    """Whether what opens a commitment is encrypted: then a leader sees no single update."""
+    """Whether openings of commitments are encrypted, so that a leader sees no single update."""
 
     def at(self, step: int) -> "Norm":
-        """The same, so many steps of an adaptive bound lower."""
+        """The same rule, this many steps of an adaptive bound lower."""
         if self.rule.adaptive is None:
             return self
         clip = self.quantizer.clip * self.rule.adaptive.share_at(step)
@@ -65,12 +65,9 @@ class Norm:
     def integers(
         self, delta: torch.Tensor, generator: np.random.Generator, *, clip: bool
     ) -> NDArray[np.int64]:
-        """The integers of an update; with an adaptive bound, then whether it is below the bound.
+        """Quantise a delta float32[n_params] with unbiased rounding; a cheat does not `clip`.
 
-        Args:
-            delta: float32[n_params].
-            generator: For unbiased rounding.
-            clip: Whether to keep to the bound; a cheat does not.
+        With an adaptive bound, one more integer says whether the update is below the bound.
         """
         # An attack or a diverged training can give values that are not finite.
         delta = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
@@ -101,14 +98,10 @@ class Norm:
         return dequantize(QuantizedUpdate(values[: self.rule.length], self.quantizer.scale))
 
     def mean_in(self, total: bytes, count: int) -> torch.Tensor:
-        """The mean of some updates from what opens the sum of their commitments, float32[n_params].
+        """The mean of `count` updates from their total file, float32[n_params].
 
         Every update has the same weight, whatever its author claims, so the total alone determines
         the mean.
-
-        Args:
-            total: The total file.
-            count: How many updates it is the sum of.
 
         Raises:
             ProofError: The file has another size.
@@ -117,7 +110,7 @@ class Norm:
         return torch.from_numpy((values / (self.quantizer.scale * count)).astype(np.float32))
 
     def integers_in(self, total: bytes) -> NDArray[np.int64]:
-        """The sum of some updates from what opens the sum of their commitments, int64[n_params].
+        """The sum of some updates from their total file, int64[n_params].
 
         Raises:
             ProofError: The file has another size.
@@ -152,16 +145,10 @@ def proven(
     secrets: Sequence[bytes],
     written: Callable[[NDArray[np.int64]], bytes] = encode_payload,
 ) -> Proven:
-    """Commit to integers and prove their norm; a forger submits a proof of zeros.
+    """Commit to int64[n_params] and prove their norm; a forger submits a proof of zeros.
 
-    Args:
-        rule: Of the proofs.
-        values: The update, int64[n_params].
-        author: The author of the update.
-        sample_count: Training samples behind it.
-        place: Where it belongs.
-        secrets: Randomness of the commitment and of the proof.
-        written: Encodes the opening of the commitment for its receiver.
+    `secrets` are the randomness of commitment and proof. `written` encodes the opening of the
+    commitment for its receiver.
     """
     params = params_of(rule)
     opening = commit(params, values, secrets[0])
@@ -183,7 +170,7 @@ def proof_randomness(seed: int, labels: tuple[str | int, ...]) -> Sequence[bytes
 
 
 _ENTRY_MAX = 2**25
-"""The largest entry that can be committed to, and a little less."""
+"""Slightly less than the largest entry that can be committed to."""
 
 
 def sum_of_payloads(rule: NormRule, payloads: Sequence[bytes]) -> bytes:

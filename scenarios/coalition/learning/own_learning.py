@@ -96,7 +96,7 @@ _ATTACKS: Final[Mapping[str, Callable[[Own], OnData | OnDelta | OnRound]]] = Map
 """The attacks by their agreed names."""
 
 _PARAMETERS: Final = {"features": "poison_data", "update": "poison_update", "own": "collude"}
-"""Of a function of another name, which attack it is, by its first parameter."""
+"""The kind of attack of a function with another name, by its first parameter."""
 
 
 def attacks_of(name: str) -> Sequence[Attack]:
@@ -154,7 +154,7 @@ def check_of(name: str) -> Check:
 
 
 def _repeatable(function: Own, *arguments: Any) -> Any:
-    """Call what may draw nothing by chance."""
+    """Call a function that must not draw random numbers."""
     before = torch.get_rng_state()
     found = function(*arguments)
     if not torch.equal(before, torch.get_rng_state()):

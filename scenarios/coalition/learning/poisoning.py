@@ -34,7 +34,7 @@ from .own_learning import attacks_of
 
 @dataclass(frozen=True, slots=True)
 class Poisoning:
-    """When a hospital attacks, and how."""
+    """An attack of a hospital, with its rounds."""
 
     attack: Attack
     """The attack."""
@@ -45,10 +45,10 @@ class Poisoning:
     forges: bool = False
     """Whether it exceeds the norm bound, and submits a forged proof."""
     claims: int = 1
-    """How many times the rows that it has it says to have learned from."""
+    """The factor by which it overstates its sample count."""
 
     grows: bool = False
-    """Whether its strength grows by as much in every round."""
+    """Whether its strength grows linearly with the rounds."""
 
     evades: str | None = None
     """Which part of a search it evades: see `Poison.evades`."""
@@ -57,7 +57,7 @@ class Poisoning:
     """Whether a thief attacks, for as long as the hospital's first key is valid."""
 
     def pauses(self, stage: SearchStage) -> bool:
-        """Whether it behaves at this stage of a search."""
+        """Whether it pauses its attack at this stage of a search."""
         if self.evades == "search":
             return stage is not SearchStage.IDLE
         return self.evades == "groups" and stage is SearchStage.GROUPS

@@ -128,7 +128,7 @@ def privacy_loss(
     sent: Mapping[str, int],
     data: CommittedData | None = None,
 ) -> PrivacyLoss | None:
-    """The privacy loss of a run in which each hospital sent so many updates; None without noise."""
+    """The privacy loss for these counts of updates by hospital; None without noise."""
     if privacy is None:
         return None
     noise, sampling, delta = privacy.noise, privacy.sampling, privacy.delta

@@ -37,7 +37,7 @@ class Salts(Protocol):
 
 
 class SeedSalts:
-    """Salts that anybody with the seed and all records of a set can compute."""
+    """Salts that can be computed from the seed and all records of a set."""
 
     def __init__(self, sets: Sequence[RecordSet], seed: int) -> None:
         self._secrets = {each: _derived_secret(each, seed) for each in sets}

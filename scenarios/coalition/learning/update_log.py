@@ -16,18 +16,18 @@ from tclearn.ledger.format.collection import CollectionCandidate
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """How an update came about."""
+    """The origin of an update."""
 
     norm: float
-    """Euclidean norm of what training and attack made; NaN where an entry is NaN."""
+    """The Euclidean norm after training and attack; NaN if an entry is NaN."""
     sent_norm: float
     """The norm as submitted: with norm proofs, after clipping and rounding to integers."""
     over_bound: bool
-    """Whether it was longer than the bound of norms; then it was clipped, unless it is forged."""
+    """Whether it exceeded the norm bound; it was then clipped, unless it is forged."""
     poisoned: bool
-    """Whether its maker attacked."""
+    """Whether its author attacked."""
     forged: bool
-    """Whether its maker did not keep to the bound of norms."""
+    """Whether its author ignored the norm bound."""
     integers: NDArray[np.int64] | None = field(default=None, repr=False, compare=False)
     """The same in integers, int64[n_params], where norms are proven; no table keeps it."""
 
@@ -53,7 +53,6 @@ class UpdateRow:
     instance: str
     """Its author."""
     origin: Origin
-    """How it came about."""
     refused_by: tuple[str, ...]
     """The instances that found its proof invalid."""
     fate: UpdateOutcome
@@ -70,15 +69,15 @@ class UpdateLog:
         self._collected = 0  # the slot of the last collection, in which its updates were submitted
 
     def handed_in(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
-        """Keep an update; one that is made again after a crash takes the place of the first."""
+        """Record an update; one that is recomputed after a crash replaces the first."""
         self._made[slot, instance] = entry, origin
 
     def refused(self, instance: str, slot: int, entry: UpdateEntry) -> None:
-        """Keep who found that a proof proves nothing."""
+        """Record that an instance found a proof invalid."""
         self._refused.setdefault((slot, entry), set()).add(instance)
 
     def recorded(self, block: Block) -> None:
-        """Keep what became of the updates in the candidate of a block."""
+        """Record the outcome of the updates in a block's candidate."""
         body, accepted = block.core.body, block.core.type is RecordType.ACCEPTED
         if isinstance(body, CollectionCandidate):
             self._collected = block.core.slot

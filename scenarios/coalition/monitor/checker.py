@@ -76,12 +76,8 @@ class InvariantChecker:
     ) -> None:
         """Watch from the genesis block on.
 
-        Args:
-            genesis: The first block of every replica.
-            honest: Instances that follow the protocol.
-            correct: Honest instances that run to the end, and that no fault can stop.
-            poisonings: The attacks of each hospital, according to the scenario.
-            outages: When hospitals are down or cut off; by default never.
+        `honest` instances follow the protocol; `correct` ones also run to the end, and no fault can
+        stop them. `outages` says when hospitals are down or cut off; by default never.
         """
         self._honest = honest
         self._correct = correct
@@ -112,13 +108,13 @@ class InvariantChecker:
         self._violations: dict[Invariant, Finding] = {}
 
     def corrupted(self, hospital: NodeId) -> None:
-        """Ask nothing more of a hospital: an adversary holds it, and what it signs now stays."""
+        """Exempt a hospital that an adversary has corrupted; its signatures stay on the ledger."""
         self._honest = {each for each in self._honest if hospital_of(each) != hospital}
         self._correct = {each for each in self._correct if hospital_of(each) != hospital}
         self._blameless.discard(hospital)
 
     def said(self, instance: str, statement: Statement) -> None:
-        """Note what an honest hospital itself thinks of a candidate, and what it votes for."""
+        """Note an honest hospital's own verdict or vote."""
         if instance not in self._honest:
             return
         match statement:
@@ -138,7 +134,7 @@ class InvariantChecker:
                 self._voted.update((statement.slot, value) for value in values_of(statement))
 
     def externalized(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
-        """Judge a decision of a node, which its hospital may not yet be able to record."""
+        """Check a node's decision, which its hospital may not yet be able to record."""
         if instance not in self._honest:
             return
         expected, first = self._externalized.setdefault(slot, (value, instance))
@@ -151,7 +147,7 @@ class InvariantChecker:
             )
 
     def appended(self, instance: str, block: Block, time_us: int) -> None:
-        """Judge a block that a hospital put on its replica."""
+        """Check a block that a hospital appended to its replica."""
         if instance not in self._honest:
             return
         self._check_agreement(instance, block, time_us)
@@ -166,7 +162,7 @@ class InvariantChecker:
             self._forget_settled()
 
     def accused(self, instance: str, evidence: Evidence, time_us: int) -> Conviction | None:
-        """Judge what a hospital takes for evidence; None where it proves nothing."""
+        """Check a hospital's evidence; None if it proves nothing."""
         try:
             return self._convict(evidence, time_us)
         except Violation as violation:
@@ -178,13 +174,10 @@ class InvariantChecker:
     def findings(
         self, *, still_running: bool, why: str = "when the run stopped,"
     ) -> Mapping[Invariant, Finding]:
-        """The state of every invariant when the run is over.
+        """The status of every invariant at the end of the run.
 
-        Where no hospital is correct, nothing can be held, and what is not violated is undecided.
-
-        Args:
-            still_running: Whether something was still to happen when it stopped.
-            why: Why it stopped then.
+        Without a correct hospital, every invariant that is not violated is undecided.
+        `still_running` says whether events remained, and `why` is the reason for stopping then.
         """
         if not self._correct:
             return {invariant: self._violations.get(invariant, NOBODY) for invariant in _JUDGED}
@@ -321,7 +314,7 @@ class InvariantChecker:
             self._lost_rounds.appended(block, self._chains[instance], time_us)
 
     def _check_validity(self, instance: str, block: Block, time_us: int) -> None:
-        """Some honest hospital voted for this, and its own judgement, if any, says the same."""
+        """Check that an honest hospital voted for this, in line with its own verdict if any."""
         core = block.core
         body = core.body
         judgement = None

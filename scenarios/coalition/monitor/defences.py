@@ -16,7 +16,7 @@ class DefenceLog:
         self._state = first
 
     def appended(self, block: Block, after: ChainState) -> None:
-        """Take in a block and the state after it."""
+        """Process a block and the state after it."""
         before = self._state
         if block.core.prev != before.head:
             return

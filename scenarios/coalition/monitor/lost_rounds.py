@@ -27,7 +27,7 @@ _SEARCH_STEPS_MAX: Final = 10_000
 
 @dataclass(frozen=True, slots=True)
 class Outages:
-    """When hospitals are down or cut off, according to a scenario."""
+    """The times at which a scenario has hospitals down or cut off."""
 
     faults: Sequence[Fault] = ()
     """Those of the scenario."""
@@ -80,7 +80,7 @@ class LostRounds:
         self._violation: tuple[str, int] | None = None
 
     def appended(self, block: Block, after: ChainState, time_us: int) -> None:
-        """Take in a block and the state after it."""
+        """Process a block and the state after it."""
         before, core = self._state, block.core
         if core.prev != before.head:
             return
@@ -118,9 +118,9 @@ class LostRounds:
 
 
 def tolerated(sets: QuorumSets) -> int:
-    """How many hospitals may fail, whichever they are, without stopping the coalition.
+    """The number of arbitrary hospitals that may fail without stopping the coalition.
 
-    Where the search gives up, this is an upper bound, so that no violation is reported wrongly.
+    If the search gives up, this is an upper bound, so that no violation is reported wrongly.
     """
     first, *others = sets.values()
     if not first.inner_sets and all(each == first for each in others):

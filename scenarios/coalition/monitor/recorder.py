@@ -66,7 +66,7 @@ class Recorder:
         self._lies.setdefault(node, set()).add(lie)
 
     def suspect(self, nodes: Sequence[str], instance: str) -> None:
-        """Keep that an instance suspects one of some nodes."""
+        """Record that an instance suspects one of some nodes."""
         self._suspicions.setdefault(" or ".join(nodes), set()).add(instance)
 
     @property
@@ -76,7 +76,7 @@ class Recorder:
 
     @property
     def accused(self) -> Mapping[str, int]:
-        """How many lies were found, by node, sorted."""
+        """The number of proven violations, by node, sorted."""
         return {node: len(lies) for node, lies in sorted(self._lies.items())}
 
 

@@ -34,7 +34,7 @@ Progress = Callable[[RoundRow], None]
 
 @dataclass(slots=True)
 class RunMonitor:
-    """Sees what hospitals do: keeps rows, checks invariants, reports progress."""
+    """Observes the hospitals: keeps rows, checks invariants, reports progress."""
 
     clock: Clock
     stall: StallDetector
@@ -46,7 +46,7 @@ class RunMonitor:
     directory: RunStore
     segment: RunSegment
     secrecy: SecrecyChecker | None
-    """Where updates are hidden."""
+    """The checker of secrecy, if updates are hidden."""
 
     def begin_again(self, awaited: Set[str]) -> None:
         """Wait for all instances again, after a barrier."""
@@ -88,20 +88,20 @@ class RunMonitor:
             self.progress(row)
 
     def excluded(self, node: NodeId) -> None:
-        """A node said two things that only the protocol's own rule excludes."""
+        """A node signed two statements that only the protocol's own rule forbids."""
         self.checker.excluded.add(node)
 
     def suspected(self, instance: str, nodes: tuple[NodeId, ...]) -> None:
-        """A hospital suspects one of some nodes of what nothing proves: false parts of sums."""
+        """A hospital suspects one of some nodes of a false decryption share, without proof."""
         self.recorder.suspect(nodes, instance)
 
     def unopened(self, node: NodeId, slot: int, why: str) -> None:
-        """A hospital finds that the hidden updates of a slot do not open, and why."""
+        """A hospital failed to recover the sum of a slot."""
         if self.secrecy is not None:
             self.secrecy.unopened(node, slot, why)
 
     def accused(self, instance: str, evidence: Evidence) -> None:
-        """A hospital holds what convicts a node by its own signature."""
+        """A hospital holds evidence that convicts a node by its own signature."""
         conviction = self.checker.accused(instance, evidence, self.clock.now_us)
         if conviction is None or isinstance(evidence, ForkEvidence):
             return  # the checker finds forks for itself

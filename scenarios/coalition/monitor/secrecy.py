@@ -46,15 +46,10 @@ class SecrecyChecker:
         honest: Collection[NodeId],
         files: Blobs,
     ) -> None:
-        """Know who lies.
+        """Watch the `members` of all times, of whom the `honest` follow the protocol.
 
-        Args:
-            norm: How updates become integers.
-            genesis: Of the chain. Where updates are encrypted and not masked, they are claimed to
-                be hidden from Byzantine hospitals.
-            members: All who are ever members.
-            honest: Those of them who follow the protocol.
-            files: Where the totals of accepted models are.
+        If the genesis has updates encrypted and not masked, they are claimed to be hidden from
+        Byzantine hospitals. `files` has the totals of accepted models.
         """
         self._norm, self._files = norm, files
         self._chain = chain.start(genesis, core_hash(genesis.core))
@@ -75,7 +70,7 @@ class SecrecyChecker:
         self._trained[entry] = slot, integers
 
     def heard(self, message: object, time_us: int) -> None:
-        """Note which seeds a hospital shows, and of which it shows shares."""
+        """Note the seeds, and the shares of seeds, that a hospital reveals."""
         if not isinstance(message, SeedMessage):
             return
         earlier = (slot for slot in self._collected if slot < message.slot)
@@ -93,16 +88,16 @@ class SecrecyChecker:
         self._check_masks(slot, time_us)
 
     def unopened(self, node: NodeId, slot: int, why: str) -> None:
-        """Note why the updates of a slot do not open, as a hospital finds."""
+        """Note a hospital's reason why the sum of a slot was not recovered."""
         if node in self._honest:
             self._unopened.setdefault(slot, set()).add(why)
 
     def settled(self, slot: int) -> None:
-        """Note that they opened after all, or who spoiled their sum."""
+        """Note that the sum was recovered after all, or who corrupted it."""
         self._settled.add(slot)
 
     def appended(self, block: Block, time_us: int) -> None:
-        """Judge what was opened."""
+        """Check a recovered sum."""
         self._follow(block)
         body = block.core.body
         if isinstance(body, CollectionCandidate):
@@ -146,7 +141,7 @@ class SecrecyChecker:
         return next(each for each in reversed(self._epochs) if each.said.since <= slot)
 
     def _on_sums(self) -> Iterator[str]:
-        """Say what became of sums: those that opened, and why others did not."""
+        """Report the recovered sums, and why the others failed."""
         yield f"{self._sums} recovered sums match the trained updates"
         lost: dict[str, list[str]] = {}
         for slot in sorted(self._unopened.keys() - self._settled):
@@ -194,7 +189,7 @@ class SecrecyChecker:
         return len(shown | liars) >= epoch.threshold
 
     def _check_sets(self, opened: Collection[frozenset[NodeId]], time_us: int) -> None:
-        """No honest update follows from the sums of one slot, however they are added up."""
+        """Check that no combination of the sums of one slot reveals an honest update."""
         honest = sorted(self._honest)
         sums = np.array([[each in one for each in honest] for one in opened], float)
         for node, alone in zip(honest, np.eye(len(honest)), strict=True):

@@ -18,11 +18,11 @@ from ...runtime.plan import RunPlan
 REST_US = 1_000_000
 """The time after a new message in which no stall is searched for, to save work."""
 UNHEARD = 1e-12
-"""The chance that a repetition is never heard and a run wrongly said to have stalled."""
+"""The probability that a retransmission never arrives, and a run wrongly counts as stalled."""
 
 
 class StallDetector:
-    """Notices when nothing but repetitions is left of a run."""
+    """Detects that only retransmissions remain."""
 
     def __init__(self, clock: Clock, plan: RunPlan, loss: Callable[[], float]) -> None:
         """Take `loss`, the probability of losing a message for good on the worst link."""
@@ -33,12 +33,12 @@ class StallDetector:
         self._quiet_count = 0
 
     def interrupt(self) -> None:
-        """Somebody said something new, or recorded something."""
+        """Note progress: a new statement or a new block."""
         self._quiet_count = 0
         self._turn_us = max(self._settled_us, self._clock.now_us + REST_US)
 
     def is_all(self) -> bool:
-        """Whether only repetitions are left; to be asked before each event."""
+        """Whether only retransmissions remain; to be asked before each event."""
         if self._clock.peek() <= self._turn_us:
             return False
         self._quiet_count += 1

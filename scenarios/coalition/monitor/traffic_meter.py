@@ -14,7 +14,7 @@ from ...runtime.network import Network, Traffic
 
 
 class TrafficMeter:
-    """A network that counts what goes into it."""
+    """A network that counts the messages sent through it."""
 
     def __init__(
         self,
@@ -39,7 +39,7 @@ class TrafficMeter:
 
     @property
     def sealed(self) -> bool:
-        """Whether messages are sealed."""
+        """Whether messages are encrypted."""
         return self._seal_bytes > 0
 
     def connect(self, instance: str, receive: Callable[[str, Any], None]) -> None:
@@ -48,7 +48,7 @@ class TrafficMeter:
         self._network.connect(instance, receive)
 
     def go_over(self, network: Network) -> None:
-        """Send over another network from now on; what was under way is lost."""
+        """Switch to another network; messages in flight are lost."""
         self._before.append(self._network.traffic())
         self._network = network
         for instance, receive in self._receivers.items():

@@ -37,7 +37,7 @@ _verify_owner = lru_cache(maxsize=256)(verify_cosignature)
 
 
 class Cosigner:
-    """Signs and cosigns heads for one hospital."""
+    """Signs and cosigns checkpoints for one hospital."""
 
     def __init__(
         self,
@@ -47,7 +47,7 @@ class Cosigner:
         chain_id: Digest,
         store: LedgerStore,
     ) -> None:
-        """Open what the hospital remembers as a witness.
+        """Open the hospital's state as a witness.
 
         Raises:
             StoreError: When it cannot be kept in ``store``, the hospital's ledger.
@@ -68,11 +68,11 @@ class Cosigner:
 
     @property
     def key(self) -> PublicKey:
-        """What it signs heads with."""
+        """Its checkpoint key."""
         return self._key.public_key
 
     def close(self) -> None:
-        """Put on the disk what has come meanwhile, and release the files.
+        """Write the new cosignatures to disk, and release the files.
 
         Raises:
             StoreError: When it cannot be written.
@@ -98,9 +98,9 @@ class Cosigner:
         self.keep_head()
 
     def keep_head(self) -> None:
-        """Put the newest head on the disk, with the cosignatures it has by now.
+        """Write the newest checkpoint to disk, with its cosignatures so far.
 
-        Not with each one that comes: a process that is killed loses some, and can ask again.
+        This is not done for each cosignature: a killed process loses some, and can ask again.
 
         Raises:
             StoreError: When it cannot be written.
@@ -113,9 +113,10 @@ class Cosigner:
         self._store.keep_head(head.size, format_note(Note(head, signatures)))
 
     def head_for(self, witness: NodeId, log: MerkleLog) -> HeadMessage | None:
-        """What to ask a witness; None before there is a head, or where it would not cosign it.
+        """The request to a witness; None without a checkpoint, or if it would not cosign.
 
-        It has, or it says that it has cosigned a longer log: a twin's, or ours before a crash.
+        It would not if it has cosigned already, or if it claims to have cosigned a longer log: a
+        twin's, or this hospital's before a crash.
         """
         head, old_size = self._head, self._acknowledged.get(witness, 0)
         if head is None or witness in self._cosignatures or not 0 <= old_size <= head.size:
@@ -124,7 +125,7 @@ class Cosigner:
         return HeadMessage(self._node, head, self._cosignatures[self._node], old_size, proof)
 
     def receive(self, answer: CosignatureMessage) -> bool:
-        """Take an answer in; whether the witness is to be asked again, from another size.
+        """Process an answer; return whether to ask the witness again, from another size.
 
         Raises:
             CheckpointError: When it is no cosignature of our head by that witness.
@@ -150,7 +151,7 @@ class Cosigner:
     # As a witness of others
 
     def witness(self, message: HeadMessage, time_us: int) -> CosignatureMessage:
-        """Cosign a head if its log still holds what this witness cosigned last.
+        """Cosign a checkpoint if it extends the one that this witness cosigned last.
 
         Raises:
             CheckpointError: When the owner did not sign it.

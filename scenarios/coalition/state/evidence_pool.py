@@ -61,7 +61,7 @@ class EvidencePool:
             self._keep(first.node, Equivocation(core_hash(self._genesis.core), first, second))
 
     def accuse_of_update(self, message: UpdateMessage, parent: Digest) -> None:
-        """Make evidence of an update that its author should not have signed, and keep it."""
+        """Keep an update that its author should not have signed as evidence."""
         entry, place = message.entry, (message.slot, parent, message.base)
         signed = (core_hash(self._genesis.core), *place, entry, message.signature)
         body = self._genesis.core.body
@@ -72,11 +72,10 @@ class EvidencePool:
             self._keep(entry.author, FalseProof(*signed, message.proof))
 
     def compare_updates(self, message: StatementMessage | UpdateMessage, parent: Digest) -> None:
-        """Keep the update that each author signed for the open slot; another one convicts it.
+        """Keep the update that each author signed for the open slot; a second one convicts it.
 
-        Args:
-            message: An update, or a proposal with some; their signatures were checked.
-            parent: Core hash of the block before the slot.
+        `message` is an update, or a proposal with some, whose signatures were checked. `parent` is
+        the core hash of the block before the slot.
         """
         for base, entry, signature in _updates_in(message):
             said = message.slot, parent, base, entry
@@ -97,13 +96,13 @@ class EvidencePool:
         self._tell(evidence)
 
     def keep(self, evidence: Opening, state: ChainState) -> None:
-        """Keep what a dispute gave, until it is on the chain; nobody brings up its own guilt."""
+        """Keep evidence from a dispute until it is on the chain, unless it convicts this node."""
         for culprit in notice_of(evidence, self._genesis, state.memberships).culprits:
             if culprit != self._node:
                 self._keep(culprit, evidence)
 
     def settle(self, block: Block) -> None:
-        """Close what a block of the chain has recorded."""
+        """Close the motions that a block has recorded."""
         body = block.core.body
         if block.core.type is RecordType.EVIDENCE and isinstance(body, EvidenceNotice):
             for culprit in body.culprits:
@@ -124,7 +123,7 @@ class EvidencePool:
         return None
 
     def judge(self, slot: int, digest: Digest, draft: Draft, state: ChainState) -> Validated:
-        """This hospital's verdict on somebody's notice."""
+        """This hospital's verdict on another's notice."""
         sound = self._confirms(draft, state)
         return Validated(slot, digest, sound, REASON_SOUND if sound else NOTICE_REASON, ())
 
@@ -138,7 +137,7 @@ class EvidencePool:
         return False  # what its hospital has not seen for itself it does not confirm
 
     def _would_quarantine(self, author: NodeId, state: ChainState) -> bool:
-        """Whether the rule allows it, and this hospital refused all that counts."""
+        """Whether the rule allows it, and this hospital rejected every candidate that counts."""
         return author not in state.excluded and bool(self._reason(author, state))
 
     def _reason(self, author: NodeId, state: ChainState) -> str:

@@ -51,7 +51,7 @@ class Incarnation:
     """One running instance of a hospital."""
 
     def __init__(self, config: InstanceConfig, shared: Shared) -> None:
-        """Open the files of the instance, and continue from what they hold."""
+        """Open the files of the instance, and continue from their contents."""
         coalition = shared.coalition
         self.config = config
         self.shared = shared
@@ -129,7 +129,7 @@ class Incarnation:
 
     @property
     def masks(self) -> EpochKeys | None:
-        """What masks its updates; None where they are not masked, or it has no keys."""
+        """The keys that mask its updates; None if they are not masked, or it has no keys."""
         masked = self.replica.state.genesis.masks
         return self.kept_keys.keys if masked and self.kept_keys is not None else None
 
@@ -145,13 +145,13 @@ class Incarnation:
         self.signer.keep_proposal(signed.statement.slot, write_proposal(signed, draft))
 
     def proposals(self, slot: int) -> Iterator[Passed]:
-        """Yield the proposals of a slot that were kept: they arrive, and are checked, once more."""
+        """Yield the stored proposals of a slot, which are received and checked again."""
         for content in self.signer.proposals(slot):
             signed, draft = read_proposal(content, self.replica.blobs)
             yield Passed(StatementMessage(signed, draft, size_bytes=0))
 
     def append(self, block: Block, files: Sequence[bytes]) -> None:
-        """Put a block on the replica; an accepted model sets the bar for the next ones."""
+        """Append a block to the replica; an accepted model sets the next threshold."""
         before, tried = self.replica.state, len(self.replica.tried)
         self.replica.append(block, files)
         for _, candidate in self.replica.tried[tried:]:
@@ -165,7 +165,7 @@ class Incarnation:
         self.signer.forget_before(block.core.height, ended=self.replica.state.ended)
 
     def _keep_record_list(self, block: Block, before: ChainState) -> None:
-        """Keep what opens this hospital's commitment in a block, in place of the last one."""
+        """Store the opening of this hospital's commitment in a block, replacing the last one."""
         body, data = block.core.body, self.shared.coalition.data
         entries = body.updates if isinstance(body, ModelCandidate) else ()
         if data is None or all(each.author != self.node for each in entries):

@@ -28,13 +28,13 @@ from tclearn.ledger.storage.stores import Blobs
 from ..wire.messages import Draft, UpdateMessage
 
 SHOWN_SIZE_MAX = 4 * 1024 * 1024
-"""Bytes of all updates that are kept with a proposal. Without them nobody can judge it any more;
-whoever has judged it can still record it."""
+"""The limit on the bytes of the updates stored with a proposal. Without them it cannot be validated
+again, but a hospital that has validated it can still record it."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Shown:
-    """An update that the leader shows."""
+    """An update that the leader attaches."""
 
     author: NodeId
     update: Digest
@@ -48,7 +48,7 @@ class _Shown:
 class _Kept:
     signed: Annotated[Signed[Statement], SIGNED]
     block: Annotated[bytes, range(1, PAYLOAD_SIZE_MAX + 1)]
-    """The block to be, with the signatures of authors alone."""
+    """The future block, with the authors' signatures only."""
     handed_in: tuple[_Shown, ...] = ()
 
 
@@ -56,7 +56,7 @@ _KEPT = codec(_Kept)
 
 
 def write_proposal(signed: Signed[Statement], draft: Draft) -> bytes:
-    """What is kept of a signed proposal, beside the files of its draft."""
+    """Encode a signed proposal for storage, without the files of its draft."""
     shown = draft.handed_in
     if sum(len(each.delta) for each in shown) > SHOWN_SIZE_MAX:
         shown = ()

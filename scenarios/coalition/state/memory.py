@@ -36,7 +36,7 @@ class UnmaskingProgress:
 
     @property
     def owing(self) -> frozenset[NodeId]:
-        """Authors that have not sent what is due by now."""
+        """Authors that have not sent a message that is due."""
         dispute = self.opening.dispute
         asked = dispute.unanswered or dispute.unseen if self.opening.failed else frozenset()
         return asked or self.opening.closed
@@ -44,7 +44,7 @@ class UnmaskingProgress:
 
 @dataclass(slots=True)
 class Memory:
-    """What a slot leaves to later ones, besides the ledger and the pools. A crash erases it."""
+    """The state that a slot leaves to later ones, besides ledger and pools. A crash erases it."""
 
     training: Training | None = None
     """The newest training that is not signed yet."""

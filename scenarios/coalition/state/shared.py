@@ -24,7 +24,7 @@ from ..wire.verifier import Verifier
 
 
 class Observer(Protocol):
-    """Stands outside the hospitals and sees what they do; hospitals never ask it anything."""
+    """Observes the hospitals, and never influences them."""
 
     def said(self, instance: str, statement: Statement) -> None:
         """A hospital signed a statement of its own."""
@@ -36,21 +36,21 @@ class Observer(Protocol):
         """A hospital put a block on its replica."""
 
     def accused(self, instance: str, evidence: Evidence) -> None:
-        """A hospital holds what convicts a node by its own signature."""
+        """A hospital holds evidence that convicts a node by its own signature."""
 
     def excluded(self, node: NodeId) -> None:
-        """A hospital holds two statements of a node that only the protocol's own rule excludes."""
+        """A hospital holds two statements of a node that only the protocol's own rule forbids."""
 
     def suspected(self, instance: str, nodes: tuple[NodeId, ...]) -> None:
-        """A hospital suspects one of some nodes of what nothing proves: false parts of sums."""
+        """A hospital suspects one of some nodes of a false decryption share, without proof."""
 
     def unopened(self, node: NodeId, slot: int, why: str) -> None:
-        """A hospital finds that the hidden updates of a slot do not open, and why."""
+        """A hospital failed to recover the sum of a slot."""
 
 
 @dataclass(slots=True)
 class RunSegment:
-    """How far the hospitals of a run go before the next barrier."""
+    """The part of a run up to the next barrier."""
 
     every: int | None
     """Blocks from one barrier to the next; None for no barriers."""
@@ -71,29 +71,28 @@ class RunSegment:
 
 @dataclass(frozen=True, slots=True)
 class Shared:
-    """What all hospitals of a run share."""
+    """The state that all hospitals of a run share."""
 
     scenario: Scenario
     """The scenario, with its splits expanded."""
     coalition: Coalition
     """Data, keys and genesis block. A hospital reads only its own data and private keys."""
     directory: RunStore
-    """Where each hospital keeps its files."""
+    """The storage of all hospitals."""
     batch: BatchTraining
     """Trains the hospitals of a round side by side."""
     rounds: RoundNumbers
     """The round of each slot, by which faults begin and end."""
     verifier: Verifier
-    """Checks signatures and proofs; what verified once is remembered for all."""
+    """Checks signatures and proofs, with one cache for all hospitals."""
     observer: Observer
-    """Sees what happens."""
     now: Callable[[], int]
     """The simulated time, in microseconds."""
     hear: Hear
-    """Told of lines of the trace."""
+    """Receives the lines of the trace."""
     segment: RunSegment
-    """How far all go before they begin again."""
+    """The part of the run up to the next barrier."""
     plan: RunPlan
-    """What is known of the run from outside: only whether they repeat themselves depends on it."""
+    """The run's plan; hospitals use it only to know whether they retransmit."""
     recent_files: RecentFiles = field(default_factory=RecentFiles)
     """The newest models and proofs of `directory`."""

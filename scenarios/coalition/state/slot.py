@@ -32,7 +32,7 @@ class Slot:
     """The chain before the slot, the hospital's tools, and the drafts and statements so far."""
 
     def __init__(self, mine: Incarnation) -> None:
-        """Open the slot after the last block, with what was signed in it before a crash."""
+        """Open the slot after the last block, with the statements signed before a crash."""
         shared, state = mine.shared, mine.replica.state
         self.number = state.height + 1
         self.state = state
@@ -56,7 +56,7 @@ class Slot:
         self.observer = shared.observer
         self.now = shared.now
         self.timeout_us = shared.scenario.protocol.proposal_timeout_us
-        """How long the slot waits for its candidate."""
+        """The wait for the candidate."""
 
         core = absent_core(state, self.timeout_us)
         self.absent = core_hash(core)
@@ -105,11 +105,7 @@ class Slot:
         return True
 
     def keep_draft(self, draft: Draft, proposal: Proposal | Propose) -> bool:
-        """Keep what a proposal is about, which names the values that follow from it.
-
-        Returns:
-            Whether it is new, and there was room.
-        """
+        """Keep a proposal's draft with its values; return whether it is new and there was room."""
         if len(self.drafts) >= DRAFTS_MAX or proposal.accepted in self.drafts:
             return False
         self.drafts[proposal.accepted] = draft
@@ -119,7 +115,7 @@ class Slot:
         return True
 
     def draft_of(self, statement: Statement) -> Draft | None:
-        """The draft that a proposal is about; None for other statements."""
+        """The draft of a proposal; None for other statements."""
         return self.drafts.get(statement.accepted) if isinstance(statement, Proposal) else None
 
     def proposal_of(self, value: Digest) -> Signed[Statement] | None:
@@ -132,15 +128,16 @@ class Slot:
 
     @property
     def values(self) -> tuple[Digest, ...]:
-        """The values that the slot may decide, as far as they are known.
+        """The known values that the slot may decide.
 
-        With a draft: if its candidate is accepted, if it is rejected, if none comes; else the last.
+        With a draft these are the values for an accepted, a rejected and an absent candidate;
+        without one, only the last.
         """
         absent, *named = self.outcomes
         return (*named[:2], absent)
 
     def recordable(self, value: Digest) -> tuple[Block, tuple[bytes, ...]] | None:
-        """The block of what was decided, with its files, once what is held shows it to an auditor.
+        """The decided block with its files, once the statements here prove it to an auditor.
 
         A decision may overtake the proposal, the verdicts or the votes that it rests on.
         """
@@ -161,7 +158,7 @@ class Slot:
         return any(isinstance(each.statement, Proposal) for each in self.said_by(node))
 
     def newest_of(self, node: NodeId) -> tuple[Statement, ...]:
-        """What one node said last, of each kind; of proposals those whose draft is here."""
+        """A node's newest statement of each kind; proposals only if their draft is here."""
         newest = {sort_of(each.statement): each.statement for each in self.said_by(node)}
         return tuple(
             each
@@ -170,5 +167,5 @@ class Slot:
         )
 
     def said_by(self, node: NodeId) -> Iterator[Signed[Statement]]:
-        """What one node said, in that order."""
+        """A node's statements, in order of arrival."""
         return (signed for (author, _), signed in self.signed.items() if author == node)

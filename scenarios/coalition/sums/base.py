@@ -24,22 +24,22 @@ from ..wire.messages import UpdateMessage
 
 @dataclass(frozen=True, slots=True)
 class Contribution:
-    """An update with all that goes with it."""
+    """An update with its signature, proof and protection."""
 
     update: Update | None
-    """The update; None of a hidden one, which nobody but its author knows."""
+    """The update; None if it is hidden from this hospital."""
     entry: UpdateEntry
-    """What the ledger will say of it."""
+    """Its entry for the ledger."""
     signature: bytes
     """The author's, over the entry."""
     proof: bytes = b""
     """The proof file; empty where nothing is proven."""
     payload: bytes = b""
-    """What opens the commitment, masked where updates are hidden; empty where nothing is proven."""
+    """The opening of the commitment, masked if updates are; empty without proofs."""
     pledge: bytes = b""
     """The file of the author's pledge; empty where updates are not hidden."""
     payload_signature: bytes = b""
-    """The author's over an encrypted payload, for those who open the sum; else empty."""
+    """The author's signature over an encrypted payload, for the key-share holders; else empty."""
 
     def message(self, slot: Slot) -> UpdateMessage:
         """The message that carries it."""

@@ -32,15 +32,10 @@ def colluding(
     keys: EpochKeys,
     rule: NormRule,
 ) -> Answer:
-    """What a colluder says.
+    """A colluder's answer in a dispute.
 
-    Args:
-        truth: What it knows of its masks.
-        said: What the colluders before it have said.
-        allies: The other colluders in the sum, sorted.
-        own: What it had handed in.
-        keys: Its own.
-        rule: Of the norm proofs.
+    `truth` is its honest answer, `said` has the answers of the colluders before it, `allies` are
+    the other colluders in the sum, sorted, and `own` is its submitted update.
     """
     answer = truth
     for ally, theirs in said.items():
@@ -60,7 +55,7 @@ def claiming(answer: Answer, side: str, about: NodeId, value: bytes) -> Answer:
 def clearing(
     own: MaskedContribution, keys: EpochKeys, answer: Answer, about: NodeId, rule: NormRule
 ) -> bytes:
-    """What a member has to say of its mask with another so that its own equation holds."""
+    """The claim about a pairwise mask that makes a member's own equation hold."""
     pledge = decode_pledge(own.pledge)
     function = author_functional(rule, answer.collection, own.entry, own.proof)
     payload = masked_payload(rule, own.payload, pledge.payload)

@@ -32,7 +32,7 @@ class EncryptedSum:
     """Encrypted updates, added up."""
 
     name: Digest
-    """What tells it from others."""
+    """Its identifier."""
     payloads: tuple[Digest, ...]
     """The digests of the ciphertexts."""
     total: Residues = field(repr=False)
@@ -67,7 +67,7 @@ def check_may_open(request: SumRequest, state: ChainState, keys: SumKeys) -> Non
 
 
 def partial_of(rule: NormRule, request: SumRequest, found: EncryptedSum, keys: SumKeys) -> bytes:
-    """Return a holder's part of the decryption of a sum that it has added up itself.
+    """Return a holder's decryption share of a sum that it has computed itself.
 
     Raises:
         Violation: ``BAD_PAYLOAD``: it is not asked to.
@@ -95,17 +95,11 @@ def responders_of(
     tried: Sequence[tuple[NodeId, ...]],
     last: Collection[NodeId],
 ) -> tuple[NodeId, ...]:
-    """Choose the holders that open a sum; nobody where no others are left, or three sets failed.
+    """Choose the holders that decrypt a sum; none if no set is left, or three have failed.
 
-    The leader trusts itself, and takes others in turn, first those who were asked least often.
-    A single holder opens all sums, whether it is there or not.
-
-    Args:
-        keys: Of the leader.
-        present: Who has shown that it is there.
-        slot: The slot.
-        tried: Who was asked before.
-        last: Those who are asked only if it takes them.
+    The leader includes itself, and takes the `present` others in turn, first those that were
+    `tried` least often, and those in `last` only if it must. A single holder decrypts all sums,
+    present or not.
     """
     if len(keys.holders) == 1:
         return () if tried else keys.holders
@@ -126,13 +120,13 @@ class _Attempt:
     responders: tuple[NodeId, ...]
     partials: dict[NodeId, Residues] = field(default_factory=dict)
     total: bytes = b""
-    """What came out, right or wrong; empty as long as a part is missing."""
+    """The result, right or wrong; empty while a share is missing."""
     opens: bool = False
     """Whether that opens the commitments."""
 
 
 class SumOpening:
-    """What a leader holds while a sum is opened."""
+    """A leader's state while a sum is decrypted."""
 
     def __init__(
         self,
@@ -146,12 +140,12 @@ class SumOpening:
         self.slot = slot
         """The slot."""
         self.parts = tuple(parts)
-        """What is in the sum."""
+        """The contributions in the sum."""
         self.terms = tuple(
             SumTerm(each.entry.author, each.entry.update, each.payload, each.payload_signature)
             for each in parts
         )
-        """The same as holders are shown it."""
+        """The same, as the holders receive them."""
         self.sum = added_up(rule, self.terms)
         """The sum."""
         self._rule, self._keys = rule, keys
@@ -159,18 +153,18 @@ class SumOpening:
 
     @property
     def tried(self) -> tuple[tuple[NodeId, ...], ...]:
-        """Who was asked, each time; the last ones may still answer."""
+        """The holders of each attempt; those of the last may still answer."""
         return tuple(each.responders for each in self._attempts)
 
     @property
     def missing(self) -> tuple[NodeId, ...]:
-        """Whose part of the last attempt is not here yet."""
+        """The holders whose share of the last attempt is missing."""
         last = self._attempts[-1]
         return tuple(each for each in last.responders if each not in last.partials)
 
     @property
     def spoilers(self) -> tuple[NodeId, ...]:
-        """Who took part whenever the sum did not open, and not when it did."""
+        """The holders that took part in every failed decryption and in no successful one."""
         whole = [each for each in self._attempts if each.total]
         wrong = [set(each.responders) for each in whole if not each.opens]
         right = {self._keys.node}.union(*(each.responders for each in whole if each.opens))
@@ -178,7 +172,7 @@ class SumOpening:
 
     @property
     def may_be_false(self) -> bool:
-        """Whether the same wrong numbers come out each time: an author may have encrypted them."""
+        """Whether every attempt gave the same wrong result, which an author may have encrypted."""
         totals = {each.total for each in self._attempts if each.total}
         return len(totals) == 1 and not any(each.opens for each in self._attempts)
 
@@ -191,7 +185,7 @@ class SumOpening:
         return bool(chosen)
 
     def take(self, attempt: int, author: NodeId, partial: bytes) -> bytes | None:
-        """Take in a part of the decryption; once all of an attempt are here, return the total file.
+        """Add a decryption share; return the total file once an attempt is complete.
 
         Raises:
             Violation: ``BAD_PARTIAL``: it is not one, or nobody asked for it. ``BAD_TOTAL``: with

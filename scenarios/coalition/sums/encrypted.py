@@ -21,11 +21,11 @@ from .decryption import SumOpening, added_up, check_may_open, partial_of
 from .kept_sum import forget_sum, read_sum, write_sum
 
 UNOPENED: Final = "unopened"
-"""How the keys begin under which the patience for parts of a sum ends."""
+"""The prefix of the keys of timers that wait for decryption shares."""
 
 
 class EncryptedAggregation(Aggregation):
-    """Asks for the opening of sums, and helps others to open theirs."""
+    """Requests the decryption of sums, and answers the requests of other leaders."""
 
     hides = True
 
@@ -97,7 +97,7 @@ class EncryptedAggregation(Aggregation):
         return self._ask(found)
 
     def due(self, key: str) -> Effects:
-        """Once the patience with the last holders is over, ask others, or the same ones again."""
+        """After the wait for the last holders, ask others, or the same ones again."""
         found = self._sum
         if found is None or key != f"{UNOPENED}/{len(found.tried)}" or not found.missing:
             return ()
@@ -115,13 +115,13 @@ class EncryptedAggregation(Aggregation):
         return (Post(slot.config.instances_of(slot.leader), part, self._effort(request)),)
 
     def _effort(self, request: SumRequest) -> Cost:
-        """What it takes to add up encrypted updates, and to give a part of the decryption."""
+        """The time for adding encrypted updates and computing a decryption share."""
         costs, count = self._slot.costs, ciphertexts_of(self._rule)
         needed_us = costs.decrypt_us(count) + costs.add_us(count * len(request.terms))
         return {Work.DECRYPT: needed_us, Work.SIGN: costs.sign_us}
 
     def _ask_others(self, found: SumOpening) -> Effects:
-        """Ask the next holders, if there are any; what is asked for is on the disk before."""
+        """Ask the next holders, if there are any; the request is written to disk first."""
         if not found.ask_others(self._unreliable):
             return ()
         state, blobs = self._opened, self._slot.mine.replica.blobs
@@ -132,13 +132,13 @@ class EncryptedAggregation(Aggregation):
         return self._ask(found)
 
     def _request(self, found: SumOpening, attempt: int) -> SumRequest:
-        """What the holders of an attempt are asked, signed."""
+        """The signed request of an attempt."""
         who = found.tried[attempt]
         asked = SumRequest(found.slot, self._slot.node, attempt, who, found.terms, b"")
         return replace(asked, signature=self._slot.signer.sign_request(asked, found.sum.name))
 
     def _ask(self, found: SumOpening) -> Effects:
-        """Ask the holders of the last attempt; this hospital gives its own part at once."""
+        """Ask the holders of the last attempt; this hospital adds its own share at once."""
         request = self._requests[-1]
         taken: Effects = ()
         cost = NO_COST
@@ -152,7 +152,7 @@ class EncryptedAggregation(Aggregation):
         return (*self._post(found, cost), *taken)
 
     def _post(self, found: SumOpening, cost: Cost = NO_COST) -> Effects:
-        """Ask those whose part is missing; a hospital that was down gives the same one again."""
+        """Ask the holders whose share is missing; a recovered one sends the same share again."""
         missing, request = found.missing, self._requests[-1]
         if not missing:
             return ()
@@ -163,7 +163,7 @@ class EncryptedAggregation(Aggregation):
 
     @handles(PartialMessage)
     def _take(self, _: str, part: PartialMessage) -> Effects:
-        """Take in a part; propose what comes out, or ask others where that is not what was proven.
+        """Add a share; propose the result, or ask others if it does not open the commitments.
 
         Raises:
             SignatureError: It is not signed by its author.
@@ -191,15 +191,16 @@ class EncryptedAggregation(Aggregation):
         return self._propose_model(made, found.parts, total)
 
     def _suspect(self, found: SumOpening) -> None:
-        """Ask last from now on who seems to spoil sums, and tell whoever watches."""
+        """Ask suspected holders last from now on, and report them to the observer."""
         self._unreliable.update(found.spoilers)
         if found.spoilers and not found.may_be_false:
             self._slot.observer.suspected(self._slot.config.instance, found.spoilers)
 
     def _part(self, request: SumRequest, *, lies: bool = False) -> PartialMessage:
-        """This hospital's part of the opening of a sum that it has added up itself.
+        """This hospital's decryption share of a sum that it has computed itself.
 
-        What it opens is on its disk before, so that it never opens another sum in the slot.
+        The sum is written to disk first, so that the hospital never decrypts another one in the
+        slot.
 
         Raises:
             SignatureError: Somebody did not sign what stands there under its name.

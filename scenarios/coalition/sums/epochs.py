@@ -21,9 +21,9 @@ from ..state.slot import Slot
 from ..wire.handlers import handles
 
 CARDS: Final = "cards"
-"""The key under which the patience for cards ends, again and again."""
+"""The key of the repeating timer that waits for cards."""
 _TRIES: Final = 8
-"""How often a hospital shows its card while a slot waits for its candidate."""
+"""The number of times that a hospital sends its card in one slot."""
 
 
 class EpochExchange:
@@ -43,12 +43,12 @@ class EpochExchange:
         self._tries = 0
 
     def begin(self) -> Effects:
-        """Show what others seal their part to."""
+        """Send the public key to which the others encrypt their parts."""
         return (*self._show(), self._patience())
 
     @handles(KeyMessage)
     def _receive(self, _: str, message: KeyMessage) -> Effects:
-        """Take in another's card; show more once there is more to show."""
+        """Process another member's card, and send the own one again if it has grown."""
         card, members = message.card, self._slot.state.members
         try:
             self._slot.verifier.check_card(card, message.signature, members)
@@ -63,7 +63,7 @@ class EpochExchange:
         return (*effects, *self._propose(patient=True))
 
     def due(self, key: str) -> Effects:
-        """Show the card again, for those who missed it; halfway the leader takes who is there."""
+        """Resend the card; after half of the tries, the leader proposes with those present."""
         if key != CARDS:
             return ()
         self._tries += 1
@@ -77,7 +77,7 @@ class EpochExchange:
         return Wait(delay_us, CARDS, self._slot.number)
 
     def _show(self) -> Effects:
-        """Show the card; what it says that this hospital holds is on the disk before."""
+        """Send the card, after writing the secrets that it confirms to disk."""
         card = self._exchange.card()
         if card.held:
             self._kept.keep(self._exchange.received)
@@ -87,7 +87,7 @@ class EpochExchange:
         )
 
     def _propose(self, *, patient: bool) -> Effects:
-        """As the leader, put to the vote who holds the same as every other."""
+        """As the leader, propose the members whose cards agree with each other."""
         state = self._slot.state
         if not self._slot.leads or self._slot.proposed:
             return ()
@@ -104,7 +104,7 @@ class EpochExchange:
 
 
 def _most_agreeing(node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]]) -> frozenset[NodeId]:
-    """The most members, one of them given, of whom every two hold the same of each other."""
+    """The largest set of members with pairwise agreeing cards that contains a given one."""
     import networkx as nx  # heavy, and only asked for where somebody is silent or lies
 
     graph = nx.Graph(pairs)
@@ -114,12 +114,12 @@ def _most_agreeing(node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]]) -> froz
 
 
 def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
-    """Who may have the keys of the next epoch."""
+    """The members that may have the keys of the next epoch."""
     return frozenset(state.members.nodes) - state.convicted
 
 
 def holds(mine: Incarnation, candidate: EpochCandidate) -> bool:
-    """Whether what a leader says of new keys is true as far as this hospital can tell."""
+    """Whether a leader's claim about new keys matches this hospital's own keys."""
     kept = mine.kept_keys
     return kept is not None and (
         mine.node not in candidate.members or kept.agreed(candidate) is not None

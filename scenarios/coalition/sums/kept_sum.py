@@ -36,7 +36,7 @@ class _Part:
 
 @dataclass(frozen=True, slots=True)
 class _Attempt:
-    """Who was asked."""
+    """The holders that were asked."""
 
     number: int
     responders: tuple[NodeId, ...]
@@ -81,7 +81,7 @@ def forget_sum(content: bytes, blobs: Blobs) -> None:
 def read_sum(
     content: bytes, blobs: Blobs
 ) -> tuple[Sequence[Contribution], Sequence[tuple[NodeId, ...]]]:
-    """The encrypted updates that `write_sum` wrote, and who was asked to open their sum.
+    """The encrypted updates that `write_sum` wrote, and the holders that were asked.
 
     Raises:
         BlobError: When a file is not there.

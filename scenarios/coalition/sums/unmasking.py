@@ -23,11 +23,11 @@ from .colluding_answers import colluding
 from .masked import MaskedAggregation
 
 SILENT: Final = "silent"
-"""The key under which the patience for authors who show nothing ends."""
+"""The key of the timer that waits for silent authors."""
 
 
 class Unmasking:
-    """Opens one collection with the others."""
+    """Unmasks one collection together with the other hospitals."""
 
     def __init__(self, slot: Slot) -> None:
         """Read the files of the pending collection, and continue from the slot before.
@@ -56,11 +56,11 @@ class Unmasking:
         self._backed = frozenset(each for each in self._allies if each < slot.node)
 
     def begin(self) -> Effects:
-        """Show what this hospital has to show."""
+        """Send this hospital's seeds."""
         return (*self._show(self._opening.seeds()), self._wait(), *self._go_on())
 
     def due(self, key: str) -> Effects:
-        """Show what opens the updates of silent authors; where that is not enough, name them."""
+        """Reveal the shares for silent authors; if these do not suffice, name the authors."""
         if key != SILENT or self._slot.now() < self._until_us or self._opening.total is not None:
             return ()
         if not self._opening.failed and self._first("help"):
@@ -72,7 +72,7 @@ class Unmasking:
 
     @handles(SeedMessage, AnswerMessage)
     def _receive(self, _: str, message: SeedMessage | AnswerMessage) -> Effects:
-        """Take in what another shows; go on to the model, or with a dispute."""
+        """Process another hospital's seeds or answer; continue with the model or a dispute."""
         effects: list[Effect] = []
         try:
             if isinstance(message, SeedMessage):
@@ -105,7 +105,7 @@ class Unmasking:
     # Disputes
 
     def _dispute(self) -> Effects:
-        """Once a sum does not open, say and show in turn what tells who spoiled it."""
+        """After a failed recovery, send the steps of the dispute that identifies the cheat."""
         opening, effects = self._opening, list[Effect]()
         unheard = self._backed & opening.dispute.unanswered  # a colluder answers after these
         if opening.failed and unheard <= self._progress.late and self._first("answer"):
@@ -135,19 +135,19 @@ class Unmasking:
         return True
 
     def _unopened(self, node: NodeId, why: str) -> Effect:
-        """Say why a sum does not open: to the trace, and to who looks on."""
+        """Report a failed recovery to the trace and the observer."""
         slot = self._opening.summed.slot
         self._slot.observer.unopened(self._slot.node, slot, why)
         return Refused(node, f"the sum of slot {slot} does not open: {why}")
 
     def _wait(self, times: int = 1) -> Effect:
-        """Give the others their time for what is due now."""
+        """Wait for the messages that are due from the others."""
         patience_us = times * self._slot.timeout_us // 4
         self._until_us = self._slot.now() + patience_us
         return Wait(patience_us, SILENT, self._slot.number)
 
     def _answer(self) -> Effects:
-        """Sign what this hospital knows of its masks."""
+        """Sign this hospital's claims about its masks."""
         if self._slot.node not in self._opening.summed.authors:
             return ()
         dispute = self._opening.dispute
@@ -161,7 +161,7 @@ class Unmasking:
         return (Post(self._slot.config.peers, message, self._slot.mine.signing),)
 
     def _show_vectors(self) -> Effects:
-        """Show what this hospital had handed in; nothing where that cannot be made again."""
+        """Publish this hospital's masked update; nothing if it cannot be recomputed."""
         if self._slot.node not in self._opening.summed.authors:
             return ()
         hidden, cost, collection = self._hidden, NO_COST, self._collection
@@ -174,7 +174,7 @@ class Unmasking:
         return self._show(SeedMessage(self._slot.number, self._slot.node, vectors=vectors), cost)
 
     def _keep(self, found: Iterable[Opening]) -> None:
-        """Keep what convicts somebody, each once."""
+        """Keep new evidence, each piece once."""
         for evidence in found:
             subject = evidence_subject(evidence)
             if subject not in self._told:

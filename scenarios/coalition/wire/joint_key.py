@@ -25,10 +25,10 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import NormRule, params_of
 
 Residues: TypeAlias = NDArray[np.int64]
-"""Ciphertexts, int64[count, 2, 2, 8192], or a part of a decryption, int64[count, 2, 8192]."""
+"""Ciphertexts, int64[count, 2, 2, 8192], or a decryption share, int64[count, 2, 8192]."""
 
 ATTEMPTS_MAX: Final = 3
-"""Sets of holders that are asked to open one sum, at most."""
+"""The limit on the sets of holders that are asked to decrypt one sum."""
 
 _RANDOMNESS_MAX: Final = 64
 """Beyond all integers that hide a commitment: they are Gaussian, and drawn from 53 bits."""
@@ -38,22 +38,22 @@ _MEMBER_LABEL = "tclearn/sum-key/v1"
 
 @dataclass(frozen=True, slots=True)
 class SumKeys:
-    """What one hospital encrypts with, and opens sums with if it is a holder."""
+    """One hospital's public key for updates, and its key share if it is a holder."""
 
     node: NodeId
     """The hospital."""
     holders: tuple[NodeId, ...]
-    """Who has a share of the key, by their numbers from 1."""
+    """The holders of key shares, by their numbers from 1."""
     needed: int
-    """How many of them open a sum."""
+    """The number of holders that a decryption needs."""
     quorum: int
-    """The fewest updates in a sum that its hospital helps to open."""
+    """The fewest updates in a sum that its hospital helps to decrypt."""
     public_key: Any = field(repr=False)
     """The joint key, as SEAL has loaded it."""
     share: threshold.KeyShare | None = field(repr=False)
-    """Its own share; None of who is no holder."""
+    """Its own key share; None if it is no holder."""
     seed: bytes = field(repr=False)
-    """What its floodings follow from. Secret."""
+    """The secret seed of its noise flooding."""
 
 
 def make_sum_keys(
@@ -65,16 +65,10 @@ def make_sum_keys(
     quorum: int,
     packing: bfv.Packing,
 ) -> Mapping[NodeId, SumKeys]:
-    """Make the joint key of a coalition.
+    """Make the threshold key of a coalition.
 
-    Args:
-        seed: The scenario's: as all keys of a simulation, it follows from there.
-        run: What tells this run from others.
-        members: The coalition.
-        holders: Those who have a share.
-        needed: How many of them open a sum.
-        quorum: The fewest updates in a sum.
-        packing: How updates are encrypted.
+    Like all keys of a simulation, it derives from the scenario's `seed`; `run` makes it differ
+    between runs. For the other arguments, see `SumKeys`.
     """
     seeds = {node: digest(_MEMBER_LABEL, [seed, run, node]) for node in members}
     keys = [threshold.member_key(run, seeds[node]) for node in holders]
@@ -93,18 +87,18 @@ def make_sum_keys(
 
 @lru_cache(8)
 def packing_of(rule: NormRule) -> bfv.Packing:
-    """How the updates of a coalition are encrypted."""
+    """The packing of a coalition's updates into ciphertexts."""
     largest = max(rule.bound, _RANDOMNESS_MAX)
     return threshold.packing_for(largest, payload_count(params_of(rule)), rule.members)
 
 
 def ciphertexts_of(rule: NormRule) -> int:
-    """How many ciphertexts an update has."""
+    """The number of ciphertexts of an update."""
     return packing_of(rule).ciphertext_count(payload_count(params_of(rule)))
 
 
 def flooding_of(rule: NormRule, openings: int) -> float:
-    """How well so many openings hide the noise of their sums, in bits."""
+    """The statistical security with which this many decryptions hide their noise, in bits."""
     count = payload_count(params_of(rule))
     return threshold.flooding_bits(packing_of(rule), count, rule.members, openings)
 
@@ -125,9 +119,9 @@ def _shares(
 
 
 def encrypted(rule: NormRule, keys: SumKeys, payload: NDArray[np.int64]) -> bytes:
-    """Encrypt what opens the commitment to an update.
+    """Encrypt the opening of an update's commitment.
 
-    Ciphertexts are random: a replay, which gives the same core, gives others.
+    Ciphertexts are random: a replay gives the same core, but other ciphertexts.
     """
     packing = packing_of(rule)
     # Only a cheat has larger integers, and what it encrypts instead opens nothing either.

@@ -46,11 +46,11 @@ from tclearn.ledger.format.seal import NodeSeal, Seal
 from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
 
 AHEAD: Final = 2
-"""A hospital asks for something in the second slot after its last block, so that all hear of it."""
+"""A request is for the second slot after the last block, so that all members receive it in time."""
 
 Motion = tuple[Candidate, bytes, tuple[NodeSeal, ...]]
-"""What is put to the vote in the place of a model: a notice or the end, the file that goes with it,
-and the signatures of its authors."""
+"""A candidate other than a model, that is a notice or the end, with its file and its authors'
+signatures."""
 
 
 EXHIBIT_SIGNATURES = 2
@@ -58,24 +58,24 @@ EXHIBIT_SIGNATURES = 2
 
 
 BLOCKS_MAX = 32
-"""Blocks in one answer to who is behind."""
+"""The limit on the blocks in one answer to a lagging hospital."""
 
 
 @dataclass(frozen=True)
 class Draft:
-    """What a proposal is about: enough for a receiver to rebuild both values it names.
+    """The content of a proposal: enough for a receiver to rebuild both of its values.
 
-    All receivers get the same object, so what follows from its fields is computed once.
+    All receivers get the same object, so its derived values are computed once.
     """
 
     core: Core
     """The block if the candidate is accepted."""
     candidate: Candidate
-    """The candidate, as it stands in the core's body."""
+    """The candidate, as the core's body contains it."""
     file: bytes
     """The candidate's weights; empty when it is not a model."""
     attestations: tuple[NodeSeal, ...]
-    """The signatures of the authors of what the candidate says."""
+    """The signatures of the candidate's authors."""
     proofs: tuple[bytes, ...] = ()
     """The proof file of each update; empty where nothing is proven."""
     total: bytes = b""
@@ -84,8 +84,8 @@ class Draft:
     pledges: tuple[bytes, ...] = ()
     """The pledge of each author; empty where updates are not hidden."""
     handed_in: "tuple[UpdateMessage, ...]" = ()
-    """Every update of the round, combined or left out, sorted by author, where single ones are
-    judged: everybody combines them again."""
+    """All updates of the round, aggregated or not, sorted by author. Only where single updates are
+    filtered: every hospital then aggregates them again."""
 
     @cached_property
     def block(self) -> Block:
@@ -110,7 +110,7 @@ class Draft:
 
     @cached_property
     def files(self) -> tuple[bytes, ...]:
-        """What goes with the block, each once."""
+        """The files of the block, each once."""
         named = (self.file, self.total, *self.proofs, *self.pledges)
         return tuple(dict.fromkeys(file for file in named if file))
 
@@ -129,11 +129,11 @@ class StatementMessage(WireMessage):
     signed: Signed[Statement]
     """The statement, its author and the signature."""
     draft: Draft | None
-    """Travels with a `Proposal` of its own; who hears of one in support of others asks for it."""
+    """The draft of the author's own `Proposal`. A hospital requests that of a relayed proposal."""
     size_bytes: int
     """Bytes on the wire."""
     supporting: tuple[Signed[Statement], ...] = ()
-    """Statements of others that the receiver is to take in first: what this one rests on."""
+    """Statements of others that this one rests on; the receiver processes them first."""
     again: bool = False
     """Whether it was sent before: its sender waits, and may have missed the decision."""
 
@@ -146,7 +146,7 @@ class StatementMessage(WireMessage):
 
     @property
     def author(self) -> NodeId:
-        """Who signed it."""
+        """The signer."""
         return self.signed.node
 
     @property
@@ -199,25 +199,25 @@ class UpdateMessage(WireMessage):
     entry: UpdateEntry
     """Author, digest and sample count."""
     delta: bytes
-    """The update: float32, little endian; empty where the payload says it."""
+    """The update: float32, little endian; empty if the payload contains it."""
     signature: bytes
     """The author's, over ``tclearn/update/v1``."""
     proof: bytes = b""
     """The proof file; empty where nothing is proven."""
     payload: bytes = b""
-    """What opens the commitment, and so the update, for the leader alone: a total file of one. Of a
-    hidden update the same under masks, which nobody can open."""
+    """The opening of the commitment, which reveals the update to the leader: a total file of one
+    update. With secure aggregation it is masked or encrypted."""
     pledge: bytes = b""
     """The file of the author's pledge; empty where updates are not hidden."""
     payload_signature: bytes = b""
-    """The author's over an encrypted payload, for those who open the sum; else empty."""
+    """The author's signature over an encrypted payload, for the key-share holders; else empty."""
 
     purpose = Purpose.UPDATE
     discloses = Disclosure.UPDATE
 
     @property
     def size_bytes(self) -> int:
-        """Bytes on the wire: digests and integers beside the update and its signatures."""
+        """Bytes on the wire: the update, its signatures, and the digests and integers."""
         proven = len(self.proof) + len(self.payload) + len(self.pledge)
         signed = len(self.signature) + len(self.payload_signature)
         data = 0 if self.entry.data is None else len(encode(DATA_STATEMENT.write(self.entry.data)))
@@ -225,7 +225,7 @@ class UpdateMessage(WireMessage):
 
     @property
     def author(self) -> NodeId:
-        """Who signed it."""
+        """The signer."""
         return self.entry.author
 
     @property
@@ -246,7 +246,7 @@ class UpdateMessage(WireMessage):
 
 @dataclass(frozen=True, slots=True)
 class DraftRequest(WireMessage):
-    """A hospital heard of a proposal from others and asks what it is about. Not signed: it asks."""
+    """A request for the draft of a relayed proposal. It is not signed."""
 
     slot: int
     """The open slot."""
@@ -273,7 +273,6 @@ class NoticeMessage(WireMessage):
     turn: int
     """The slot that it is signed for."""
     notice: Notice
-    """What it says."""
     seal: NodeSeal
     """Its signature."""
 
@@ -289,19 +288,19 @@ class NoticeMessage(WireMessage):
 
 @dataclass(frozen=True, slots=True)
 class MissedAnswer(WireMessage):
-    """What the asker missed. Nothing of it is believed: every block is checked as an audit does."""
+    """The answer to a `SyncRequest`. Its receiver checks every block as an audit does."""
 
     node: NodeId
-    """Who answers."""
+    """The answering hospital."""
     height: int
     """The height of its replica."""
     blocks: tuple[tuple[bytes, tuple[bytes, ...]], ...]
-    """Payloads of blocks that follow each other, each with the files that it names; without them
-    for who is no member, where models are for members alone."""
+    """The payloads of consecutive blocks, each with its files. Non-members get no files if models
+    are for members only."""
     statements: tuple["StatementMessage", ...]
-    """What it said itself in the slot that is open for it, and what its leader proposed."""
+    """The answering hospital's own statements in its open slot, and its leader's proposals."""
     model: bytes = b""
-    """The file of the model in force, for who has become a member and had none; else empty."""
+    """The current model's file, for a new member that has none; else empty."""
 
     slot = None
     purpose = Purpose.CATCH_UP
@@ -340,18 +339,17 @@ def _checks_of_block(payload: bytes, height: int) -> Checks:
 
 @dataclass(frozen=True, slots=True)
 class HeadMessage(WireMessage):
-    """An owner asks a witness to cosign the head of its log."""
+    """An owner asks a witness to cosign the checkpoint of its log."""
 
     owner: NodeId
-    """Whose log."""
+    """The owner of the log."""
     checkpoint: Checkpoint
-    """The head."""
     cosignature: Cosignature
     """The owner's own."""
     old_size: int
     """The size at which the owner believes this witness to have cosigned last."""
     proof: tuple[Digest, ...]
-    """That the head contains the log of that size."""
+    """The consistency proof from that size."""
 
     slot = None
     purpose = Purpose.CHECKPOINT
@@ -369,9 +367,8 @@ class CosignatureMessage(WireMessage):
     """A witness answers: its cosignature, or the size at which it cosigned last."""
 
     witness: NodeId
-    """Who answers."""
     origin: str
-    """Of which log."""
+    """The name of the log."""
     size: int
     """The size cosigned; or, without a cosignature, the size to prove consistency from."""
     cosignature: Cosignature | None
@@ -390,12 +387,12 @@ class CosignatureMessage(WireMessage):
 
 @dataclass(frozen=True, slots=True)
 class ReviewRequest(WireMessage):
-    """A hospital shows a reviewer what it learns from."""
+    """A hospital sends its training images to a reviewer."""
 
     turn: int
     """The slot for which the review is to be signed."""
     owner: NodeId
-    """Whose data."""
+    """The owner of the data."""
     images: bytes
     """All of them: float32, little endian, image by image."""
     data: Digest
@@ -417,12 +414,12 @@ class ReviewRequest(WireMessage):
 
 @dataclass(frozen=True, slots=True)
 class ReviewSums(WireMessage):
-    """A hospital tells the members the sums of what it learns from."""
+    """A hospital sends the members the sums of its training data."""
 
     turn: int
     """The slot for which the review is to be signed."""
     owner: NodeId
-    """Whose data."""
+    """The owner of the data."""
     sums: BlockSums
     """Counts and column sums."""
     data: Digest

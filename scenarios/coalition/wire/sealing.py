@@ -52,7 +52,7 @@ _Entry = TypeVar("_Entry")
 
 
 def absent_core(state: ChainState, timeout_us: int) -> Core:
-    """The next block if no candidate arrives: its time is when the slot gives up, for everyone."""
+    """The next block if no candidate arrives; its time is the deadline, equal for all."""
     return _next_core(state, RecordType.REJECTED, None, (), state.time_us + timeout_us, None)
 
 
@@ -70,7 +70,7 @@ def rejected_core(accepted: Core) -> Core:
 def check_draft(
     proposal: Proposal, draft: Draft | None, sender: NodeId, state: ChainState, now_us: int
 ) -> Draft:
-    """Rebuild what a proposal names from our own chain; the draft, if it is sound.
+    """Rebuild a proposal's values from this chain; return the draft if it is sound.
 
     Raises:
         Violation: When the draft does not follow our chain or is not what was signed.
@@ -99,7 +99,7 @@ def check_draft(
 
 
 def refusal_of_change(state: ChainState, core: Core) -> str:
-    """Why the next block must not change the members as it would; empty if it may.
+    """The reason why the next block must not change the members so; empty if it may.
 
     Raises:
         Violation: The block breaks another rule of the chain.
@@ -112,7 +112,7 @@ def refusal_of_change(state: ChainState, core: Core) -> str:
 
 
 def _check_file(model: ModelFile, draft: Draft) -> None:
-    """What is recorded must be there to be audited, rejected or not: the file that is claimed."""
+    """Check that the claimed file is present: rejected candidates are audited too."""
     try:
         found = draft.model_file
     except TensorFileError as error:
@@ -130,12 +130,8 @@ def seal_of(
 ) -> Seal:
     """The signatures held for a decided value, sorted by node.
 
-    Args:
-        statements: What was signed in the slot, of each node in the order in which it was heard.
-        value: The core hash that was decided.
-        core: The core itself.
-        draft: The candidate's draft, or None when none arrived.
-        quorum_sets: Digest of each node's quorum set; what was said under another is no vote.
+    `statements` are those of the slot, in order of arrival. `draft` is None if no candidate
+    arrived. A statement under another quorum set than its node's in `quorum_sets` is no vote.
     """
     judged = NO_CANDIDATE if draft is None else candidate_digest(draft.candidate)
     accepted = draft is not None and core is draft.core
@@ -162,9 +158,9 @@ def seal_of(
 
 
 def _certificate(votes: Sequence[VoteSeal]) -> tuple[VoteSeal, ...]:
-    """One vote of each node: of SCP's the one that says most, of PBFT's those of one view.
+    """One vote of each node: for SCP the strongest, for PBFT those of one view.
 
-    Only commits of one view count together, so it is the view that most nodes have committed in.
+    Only commits of one view count together, so it is the view in which most nodes have committed.
     """
     commits, final = (KINDS[ViewCommit], KINDS[Message]), KINDS[Externalized]
     views = Counter(seal.said.numbers for seal in votes if seal.said.kind in commits)

@@ -34,7 +34,7 @@ _NO_QUORUM_SET = Digest(b"")
 
 
 class Signer:
-    """Signs for one node on one chain; what it says is on the disk before anybody hears it."""
+    """Signs for one node on one chain, and writes each statement to disk before it is sent."""
 
     def __init__(
         self, node: NodeId, keys: Sequence[PrivateKey], chain_id: Digest, state: SignState
@@ -65,7 +65,7 @@ class Signer:
         return (later[0] if later else self._key).public_key
 
     def sign_notice(self, slot: int, notice: Notice) -> NodeSeal | None:
-        """Sign what this node says of itself, for one slot; None if it said another thing there.
+        """Sign this node's notice for a slot; None if it has signed another one there.
 
         Raises:
             StoreError: When it cannot be kept; it is not signed then.
@@ -90,7 +90,7 @@ class Signer:
                 return self._key
 
     def sign(self, statement: Statement) -> Signed[Statement]:
-        """Sign a statement and keep it; saying it again gives the same signature.
+        """Sign and store a statement; repeating it gives the same signature.
 
         Raises:
             SimulationError: When it contradicts what this node said before in the slot: a correct
@@ -108,21 +108,21 @@ class Signer:
         return Signed(statement, self._node, signature)
 
     def forswear(self, statement: Statement) -> Signed[Statement]:
-        """Sign a statement as a liar does: nothing is kept, and it may contradict anything."""
+        """Sign a Byzantine statement: it is not stored, and may contradict any other."""
         label, fields = self._fields(statement)
         return Signed(statement, self._node, sign_value(self._key, label, fields))
 
     def said(self, slot: int) -> tuple[Signed[Statement], ...]:
-        """What this node signed in a slot, in that order; after a crash, what it said before."""
+        """This node's statements of a slot in order of signing, also after a crash."""
         said = self._state.said(slot)
         return tuple(Signed(statement, self._node, signature) for statement, signature in said)
 
     def keep_proposal(self, slot: int, proposal: bytes) -> None:
-        """Keep what a slot is about: it is on the disk before the next statement is signed."""
+        """Store a slot's proposal; it is on the disk before the next statement is signed."""
         self._state.keep_proposal(slot, proposal)
 
     def proposals(self, slot: int) -> Sequence[bytes]:
-        """What was kept for a slot, in that order."""
+        """The stored proposals of a slot, in order."""
         return self._state.proposals(slot)
 
     def sign_update(self, slot: int, parent: Digest, base: Digest, entry: UpdateEntry) -> bytes:
@@ -139,7 +139,7 @@ class Signer:
             raise self._conflict(error) from None
 
     def sign_answer(self, slot: int, answer: Answer) -> bytes:
-        """Sign what this node says of its masks in a dispute.
+        """Sign this node's claims about its masks in a dispute.
 
         Raises:
             SimulationError: When it said something else of them before.
@@ -153,20 +153,20 @@ class Signer:
             raise self._conflict(error) from None
 
     def sign_card(self, card: KeyCard) -> bytes:
-        """Sign what this node shows of the keys that it makes; nothing of it has to be kept."""
+        """Sign this node's card of a key exchange; it need not be stored."""
         return sign_value(self._key, CARD_LABEL, card_fields(card, self._chain_id))
 
     def sign_payload(self, slot: int, base: Digest, entry: UpdateEntry, payload: bytes) -> bytes:
-        """Sign an encrypted update for those who open the sum.
+        """Sign an encrypted update for the key-share holders.
 
-        Ciphertexts are random, and after a crash there are others of the same update: holders open
-        one sum a slot, whichever it has. So this is not kept.
+        It is not stored. After a crash the same update has other ciphertexts, which is harmless:
+        holders decrypt only one sum per slot.
         """
         fields = term_fields(self._chain_id, self._node, slot, base, entry.update, sha256(payload))
         return sign_value(self._key, TERM_LABEL, fields)
 
     def sign_request(self, request: SumRequest, name: Digest) -> bytes:
-        """Sign what this node asks others to open; of each attempt one thing.
+        """Sign a request for decryption shares; one per attempt.
 
         Raises:
             SimulationError: When it asked for something else before.
@@ -179,7 +179,7 @@ class Signer:
             raise self._conflict(error) from None
 
     def sign_part(self, request: SumRequest, name: Digest, partial: bytes) -> bytes | None:
-        """Sign this node's part in opening a sum; None if others were to open it in this attempt.
+        """Sign this node's decryption share; None if this attempt had other holders.
 
         Raises:
             StoreError: When it cannot be kept; it is not signed then.

@@ -16,9 +16,9 @@ from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
 TERM_LABEL: Final = "tclearn/sum-term/v1"
 """Domain label and FIPS 204 context of an author's signature over its encrypted update."""
 REQUEST_LABEL: Final = "tclearn/sum-request/v1"
-"""The same, of a leader's over what it asks for."""
+"""The same, of a leader's signature over its request."""
 PART_LABEL: Final = "tclearn/sum-part/v1"
-"""The same, of a holder's over its part of a decryption."""
+"""The same, of a holder's signature over its decryption share."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class SumTerm:
     author: NodeId
     """The author."""
     update: Digest
-    """What the ledger says of it: the digest of its commitment."""
+    """Its entry on the ledger: the digest of its commitment."""
     payload: bytes
     """The ciphertexts."""
     signature: bytes
@@ -37,16 +37,16 @@ class SumTerm:
 
 @dataclass(frozen=True, slots=True)
 class SumRequest(WireMessage):
-    """A leader asks holders of a joint key to add up encrypted updates, and to open the sum."""
+    """A leader asks key-share holders to add encrypted updates, and to decrypt the sum."""
 
     slot: int
     """The open slot."""
     author: NodeId
     """The leader."""
     attempt: int
-    """How many other sets of holders were asked for the same sum before."""
+    """The number of other sets of holders that were asked for this sum before."""
     responders: tuple[NodeId, ...]
-    """Who opens it."""
+    """The holders that decrypt it."""
     terms: tuple[SumTerm, ...]
     """The encrypted updates, sorted by author."""
     signature: bytes
@@ -68,7 +68,7 @@ class SumRequest(WireMessage):
 
 @dataclass(frozen=True, slots=True)
 class PartialMessage(WireMessage):
-    """A holder's part of the decryption of a sum."""
+    """A holder's decryption share of a sum."""
 
     slot: int
     """The open slot."""
@@ -79,7 +79,7 @@ class PartialMessage(WireMessage):
     partial: bytes
     """Residues, flooded and masked."""
     signature: bytes
-    """The holder's, over the question and this part."""
+    """The holder's, over the request and this share."""
 
     purpose = Purpose.OPENING
     discloses = Disclosure.NOTHING
@@ -91,19 +91,19 @@ class PartialMessage(WireMessage):
 
 
 def sum_name(payloads: Sequence[tuple[NodeId, Digest]]) -> Digest:
-    """What tells a sum from others: its authors, and the digests of their ciphertexts."""
+    """The identifier of a sum: its authors, and the digests of their ciphertexts."""
     return digest("tclearn/sum/v1", [[author, payload] for author, payload in payloads])
 
 
 def term_fields(
     chain_id: Digest, author: NodeId, slot: int, base: Digest, update: Digest, payload: Digest
 ) -> list[Value]:
-    """What an author signs: where its update belongs, its entry, and its ciphertexts."""
+    """The fields that an author signs: the update's place, its entry and its ciphertexts."""
     return [chain_id, author, slot, base, update, payload]
 
 
 def request_fields(chain_id: Digest, request: SumRequest, name: Digest) -> list[Value]:
-    """What a leader signs: the sum, and who is to open it."""
+    """The fields that a leader signs: the sum, and the holders that decrypt it."""
     asked: list[Value] = [request.slot, request.attempt, list(request.responders)]
     return [chain_id, request.author, *asked, name]
 
@@ -111,6 +111,6 @@ def request_fields(chain_id: Digest, request: SumRequest, name: Digest) -> list[
 def part_fields(
     chain_id: Digest, holder: NodeId, request: SumRequest, name: Digest, partial: Digest
 ) -> list[Value]:
-    """What a holder signs: which sum it opens with whom, and its part."""
+    """The fields that a holder signs: the sum, its holders, and the decryption share."""
     asked: list[Value] = [request.slot, request.attempt, list(request.responders)]
     return [chain_id, holder, *asked, name, partial]

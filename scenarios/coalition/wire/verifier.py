@@ -39,14 +39,14 @@ from .sum_messages import (
 
 _REMEMBERED_MAX = 65_536
 _STATEMENTS_MAX = 4096
-"""Statements that are remembered as objects, with their signatures; the others by a digest."""
+"""The number of statements cached by identity; the others are cached by a digest."""
 
 NO_PARENT = Digest(b"")
-"""What authors of notices sign does not cover the block before."""
+"""The signatures of notices do not cover the previous block."""
 
 
 def key_of(node: NodeId, members: Membership) -> PublicKey:
-    """What a member votes with.
+    """A member's voting key.
 
     Raises:
         SignatureError: It is none.
@@ -58,12 +58,13 @@ def key_of(node: NodeId, members: Membership) -> PublicKey:
 
 
 class Verifier:
-    """Checks what other nodes signed on one chain."""
+    """Checks the signatures of other nodes on one chain."""
 
     def __init__(self, chain_id: Digest) -> None:
         self._chain_id = chain_id
         self._sound: dict[int, tuple[Signed[Statement], PublicKey, Digest]] = {}
-        """What `check` passed, and by what: a broadcast is the same object at every receiver."""
+        """The statements that passed `check`, with their keys: all receivers get the same object.
+        """
         self._verified: set[tuple[PublicKey, Digest]] = set()
         self._proven: set[tuple[UpdateEntry, int, Digest, Digest, Digest]] = set()
 
@@ -109,7 +110,7 @@ class Verifier:
     def check_notice(
         self, notice: Notice, slot: int, seals: Sequence[NodeSeal], members: Membership
     ) -> None:
-        """Check that the authors of what a notice says have signed it for a slot.
+        """Check that the authors of a notice have signed it for a slot.
 
         Raises:
             SignatureError: Somebody did not, or is no member.
@@ -155,7 +156,7 @@ class Verifier:
     def check_request(
         self, request: SumRequest, name: Digest, payloads: Sequence[Digest], state: ChainState
     ) -> None:
-        """Check that a leader asks for a sum, and that all updates in it come from our model.
+        """Check a leader's request for a sum, and that all its updates are of the current model.
 
         Raises:
             SignatureError: Somebody did not, or is no member.
@@ -169,7 +170,7 @@ class Verifier:
     def check_part(
         self, message: PartialMessage, request: SumRequest, name: Digest, members: Membership
     ) -> None:
-        """Check the signature of a part of the opening of a sum.
+        """Check the signature of a decryption share.
 
         Raises:
             SignatureError: When its author is no member or did not sign this.
@@ -187,7 +188,7 @@ class Verifier:
         base: Digest,
         content: bytes,
     ) -> ProofFile:
-        """Check the proof of an update's norm; what verified once is remembered.
+        """Check the proof of an update's norm; a valid proof is cached.
 
         Raises:
             Violation: ``BAD_PROOF_FILE`` or ``BAD_PROOF``.
