@@ -29,7 +29,7 @@ class Encoded:
 Value: TypeAlias = (
     "bool | int | bytes | str | Sequence[Value] | Mapping[str, Value] | Encoded | None"
 )
-"""What can be encoded. Arrays are lists or tuples, and are read back as lists; maps as dicts."""
+"""An encodable value. Arrays are lists or tuples, and are read back as lists; maps as dicts."""
 
 SIZE_MAX: Final = 64 * 2**20
 """The longest encoding, in bytes."""
@@ -41,13 +41,13 @@ CONTAINERS_MAX: Final = 2**21
 """Arrays and maps in one encoding; one takes a byte there and up to 240 in memory."""
 
 SHORT_KEYS_MAX: Final = 4096
-"""How many keys of less than 24 bytes are remembered with their encodings."""
+"""The number of keys under 24 bytes that are cached with their encodings."""
 
-# Major types, RFC 8949 section 3.1. Above _MAP stand tags, floats and other simple values.
+# Major types, RFC 8949 section 3.1. Above _MAP are tags, floats and other simple values.
 _UNSIGNED, _NEGATIVE, _BYTES, _TEXT, _ARRAY, _MAP = range(6)
 
-# An argument below 24 stands in the head. Others follow it, and the head says in how many bytes:
-# {information in the head: (bytes, the least argument that needs as many)}.
+# An argument below 24 is in the head. Others follow it, and the head gives their length:
+# {information in the head: (bytes, the smallest argument that needs as many)}.
 _WIDTHS: Final = {24: (1, 24), 25: (2, 2**8), 26: (4, 2**16), 27: (8, 2**32)}
 
 _FALSE, _TRUE, _NULL = b"\xf4", b"\xf5", b"\xf6"
@@ -190,7 +190,8 @@ def decode(data: bytes, *, size_max: int = SIZE_MAX, known: KnownItems | None = 
         known: A cache of the maps in arrays. Results share them, and must not be changed.
 
     Raises:
-        EncodingError: The bytes are not an encoding; names the offset and what was expected.
+        EncodingError: The bytes are not an encoding; the message names the offset and the expected
+            value.
     """
     if len(data) > size_max:
         raise EncodingError(f"offset 0: expected at most {size_max} bytes, found {len(data)}")
@@ -333,7 +334,7 @@ def _argument(data: bytes, start: int) -> tuple[int, int]:
 
 
 def _refusal(data: bytes, start: int, end: int, expected: str) -> EncodingError:
-    """Say what was expected from an offset to another, or that the data ends between them."""
+    """The error for an unexpected value between two offsets, or for data that end there."""
     if end > len(data):
         return CutShortError(f"offset {len(data)}: expected more bytes, found the end")
     return EncodingError(f"offset {start}: expected {expected}")

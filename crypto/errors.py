@@ -32,7 +32,7 @@ class IdentityError(CryptoError):
 
 
 class MerkleError(CryptoError):
-    """A Merkle proof does not verify, or was asked for a tree that cannot have it."""
+    """A Merkle proof does not verify, or was requested for a tree that cannot have it."""
 
 
 class TensorFileError(CryptoError):
@@ -40,11 +40,11 @@ class TensorFileError(CryptoError):
 
 
 class ProofError(CryptoError):
-    """A norm proof does not verify, is malformed, or was asked for what is not so."""
+    """A norm proof does not verify, is malformed, or was requested for a false statement."""
 
 
 class MaskingError(CryptoError):
-    """A seed, a share or a packet of a hidden sum is not what was committed to."""
+    """A seed, a share or a packet of a masked sum does not match its commitment."""
 
 
 class HomomorphicError(CryptoError):
@@ -52,7 +52,7 @@ class HomomorphicError(CryptoError):
 
 
 class ChannelError(CryptoError):
-    """A sealed message, a handshake or a record is refused, or a key is none."""
+    """An encrypted message, a handshake or a record is refused, or a key is invalid."""
 
 
 class StepError(CryptoError):
@@ -60,4 +60,4 @@ class StepError(CryptoError):
 
 
 class SealedFileError(CryptoError):
-    """A sealed file does not open."""
+    """An encrypted file fails to decrypt."""

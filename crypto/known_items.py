@@ -1,6 +1,6 @@
 """A cache of decoded array items, for many encodings that contain the same ones.
 
-Replicas of a ledger hold different selections of the same signed entries. No encoding is a prefix
+Replicas of a ledger contain different subsets of the same signed entries. No encoding is a prefix
 of another, so data that continue with all bytes of a known item contain exactly that item.
 """
 
@@ -20,7 +20,7 @@ class KnownItem(NamedTuple):
     encoding: bytes
     """All its bytes."""
     value: Any
-    """What they decode to. Readers share it, and must not change it."""
+    """Their decoded value. Readers share it, and must not change it."""
     depth: int
     """The arrays and maps around it."""
     container_count: int

@@ -1,8 +1,8 @@
 """Merkle trees over leaf hashes: roots, inclusion proofs and consistency proofs.
 
 Source: RFC 9162, section 2.1. Leaves and nodes are hashed with different first bytes, so that a
-node cannot be shown as a leaf. The makers of proofs follow the recursive definitions and read all
-leaves; the verifiers are the algorithms of sections 2.1.3.2 and 2.1.4.2, with their variable names.
+node cannot pass as a leaf. The provers follow the recursive definitions and read all leaves; the
+verifiers are the algorithms of sections 2.1.3.2 and 2.1.4.2, with their variable names.
 """
 
 import hashlib
@@ -43,7 +43,7 @@ class MerkleTree:
 
     @property
     def size(self) -> int:
-        """How many leaves were appended."""
+        """The number of leaves."""
         return self._size
 
     def append(self, leaf: Digest) -> None:
@@ -95,7 +95,7 @@ def inclusion_proof(leaf_hashes: Sequence[Digest], index: int) -> tuple[Digest, 
 def consistency_proof(leaf_hashes: Sequence[Digest], size1: int) -> tuple[Digest, ...]:
     """Return the hashes that show that the first ``size1`` leaves are a prefix of these leaves.
 
-    PROOF of section 2.1.4.1; empty where the two trees are the same.
+    PROOF of section 2.1.4.1; empty if the two trees are the same.
 
     Raises:
         MerkleError: The prefix is empty or longer than the whole.
@@ -119,7 +119,7 @@ def _subproof(leaf_hashes: Sequence[Digest], m: int, *, known: bool) -> tuple[Di
 def verify_inclusion(
     leaf: Digest, index: int, size: int, proof: Sequence[Digest], root: Digest
 ) -> None:
-    """Check that a leaf hash stands at an index of the tree of this size and root.
+    """Check that a leaf hash is at an index of the tree of this size and root.
 
     Raises:
         MerkleError: It does not, or the proof does not show it (section 2.1.3.2).

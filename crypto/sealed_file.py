@@ -29,10 +29,10 @@ def seal_file(key: bytes, name: Digest, content: bytes) -> bytes:
 
 
 def open_file(key: bytes, name: Digest, sealed: bytes) -> bytes:
-    """Open a sealed file.
+    """Decrypt an encrypted file.
 
     Raises:
-        SealedFileError: It was sealed under another key or name, or altered.
+        SealedFileError: It was encrypted under another key or name, or altered.
     """
     try:
         return _cipher(key, name).decrypt(_NONCE, sealed, None)

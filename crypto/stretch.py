@@ -19,7 +19,7 @@ SEED_SIZE: Final = 32
 
 
 _ZEROS: Final = memoryview(bytes(2**20))
-"""What is encrypted; to make it anew for each stream would take as long as to encrypt it."""
+"""The plaintext; allocating it for each stream would take as long as encrypting it."""
 
 
 def stretched(seed: bytes, size: int) -> bytes:

@@ -1,4 +1,4 @@
-"""Named tensors read from the bytes of a safetensors file, and the digest of what they hold.
+"""Named tensors read from the bytes of a safetensors file, and the digest of their content.
 
 The digest of the file changes with the order of its header; the digest of the tensors does not, so
 a model record carries both. Reading is strict: only files without ``__metadata__`` whose tensors
@@ -157,5 +157,5 @@ def _entry(name: str, entry: Mapping[str, Any], raw: bytes) -> TensorEntry:
 
 
 def _is_sizes(found: Any) -> bool:
-    """Return whether this is a list of lengths; ``True`` is an int in Python and is none here."""
+    """Return whether this is a list of lengths; ``True`` is refused, though it is an int."""
     return isinstance(found, list) and all(type(n) is int and 0 <= n <= LENGTH_MAX for n in found)

@@ -49,27 +49,27 @@ from .state import ChainState
 
 @dataclass(frozen=True, slots=True)
 class SealContext:
-    """What is needed to judge the seals of a chain, as long as its members stay the same."""
+    """The data needed to verify the seals of a chain while its members are unchanged."""
 
     genesis: Genesis
     """The rules."""
     chain_id: Digest
     """The chain that every signature names."""
     owner: NodeId | None
-    """The node whose replica this is: if it is a member, its quorum set must be convinced. None
-    where a quorum is asked for, whomever it convinces."""
+    """The owner of this replica; if it is a member, its quorum set must be satisfied. None if any
+    quorum suffices."""
     members: Membership
     """The keys and quorum sets."""
 
 
 def authority(state: ChainState, owner: NodeId | None, slot: int | None = None) -> SealContext:
-    """Gather who may decide a slot, by default the one after the last block."""
+    """Collect the members that may decide a slot, by default the one after the last block."""
     members = state.members if slot is None else state.trust_at(slot)
     return SealContext(state.genesis, state.chain_id, owner, members)
 
 
 def check_genesis(block: Block, genesis: Genesis) -> Iterator[Violation | SignatureCheck]:
-    """Yield what is wrong with a genesis block, and the possession proofs that have to verify."""
+    """Yield the violations of a genesis block, and the proofs of possession to verify."""
     yield from check_possessions(block.seal.possessions, genesis.nodes, genesis.run)
     yield from check_possessions(block.seal.witness_possessions, genesis.witnesses, genesis.run)
 
@@ -84,13 +84,13 @@ def signature_count(block: Block) -> int:
 def check_seal(
     block: Block, value: Digest, known: SealContext, leader: NodeId
 ) -> Iterator[Violation | SignatureCheck]:
-    """Yield what is wrong with the seal of a block, and the signatures that have to verify.
+    """Yield the violations of a block's seal, and the signatures to verify.
 
     Args:
         block: A block that the chain has taken in.
         value: Its core hash.
-        known: Who may decide.
-        leader: Who may propose this block: `ChainState.leader` before it.
+        known: The members that may decide.
+        leader: The node that may propose this block: `ChainState.leader` before it.
     """
     if isinstance(block.core.body, Genesis):
         return
@@ -106,7 +106,7 @@ def check_seal(
 def check_possessions(
     seals: Sequence[NodeSeal], keys: Mapping[NodeId, PublicKey], run: Digest
 ) -> Iterator[Violation | SignatureCheck]:
-    """Yield what is wrong with the proofs that nodes hold their keys, and those to be verified.
+    """Yield the violations of proofs of possession, and the proofs to verify.
 
     Args:
         seals: The proofs.
@@ -148,7 +148,7 @@ def _check_proposal(
 
 
 def _check_attestations(block: Block, known: SealContext) -> Iterator[Violation | SignatureCheck]:
-    """The authors of what the candidate says have signed it, and nobody else."""
+    """Check that exactly the authors of the candidate's content have signed it."""
     core, by = block.core, known.genesis.format
     needed = attestations(core.body, known.chain_id, core.slot, core.prev, by)
     authors = [each.node for each in needed]
@@ -171,7 +171,7 @@ def _check_attestations(block: Block, known: SealContext) -> Iterator[Violation 
 
 
 def attesting_key(body: Body, node: NodeId, members: Membership) -> PublicKey | None:
-    """What an author of a candidate signs it with: who has no key yet, with what it brings."""
+    """The key with which an author signs a candidate; a new member uses the key that it brings."""
     if isinstance(body, MembershipNotice) and body.action in SIGNED_WITH_NEW_KEY:
         return None if body.member is None else body.member.voting_key
     return members.nodes.get(node)
@@ -200,8 +200,10 @@ def _verdict_signatures(block: Block, known: SealContext) -> Iterator[SignatureC
 def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterator[Violation]:
     """An outcome is objectively valid: a quorum accepted, or a v-blocking set rejected.
 
-    By the quorum set of the owner, or of one of those whose votes decided: where quorum sets
-    differ, a node accepts what a v-blocking set accepts, whatever the verdicts say to itself.
+    Check the verdicts by the quorum set of the owner, or of one of the deciding voters.
+
+    If quorum sets differ, a node accepts what a v-blocking set accepts, even if the verdicts do not
+    satisfy its own quorum set.
     """
     if block.core.body is None:
         return
@@ -232,13 +234,12 @@ def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterat
 def check_votes(
     block: Block, value: Digest, known: SealContext, code: str = "BAD_VOTE_SIGNATURE"
 ) -> Iterator[Violation | SignatureCheck]:
-    """Yield what is wrong with the certificate of a block, and the signatures that have to verify.
+    """Yield the violations of a block's certificate, and the signatures to verify.
 
     Args:
-        block: The block.
         value: Its core hash.
-        known: Who may decide, and who is to be convinced.
-        code: What a signature that does not verify is called.
+        known: The members that may decide, and the owner whose quorum set must be satisfied.
+        code: The finding code of an invalid signature.
     """
     said, keys, digests = votes_of(block, value, known), known.members.nodes, known.members.digests
     yield from _check_certificate(block, said, known)
@@ -256,7 +257,7 @@ def _check_certificate(
         check_voters([seal.node for seal in block.seal.votes], quorum_sets)
         if owner is not None and owner in quorum_sets:
             check_decision(said, owner, quorum_sets)
-        else:  # who only reads the ledger believes a quorum of its members
+        else:  # a non-member that only reads the ledger trusts any quorum of members
             decided_quorum(said, quorum_sets)
     except CertificateError as error:
         yield Violation(
@@ -272,7 +273,7 @@ def _check_certificate(
 def sealed_statements(
     block: Block, value: Digest, known: SealContext
 ) -> Iterator[Signed[Statement]]:
-    """Yield what nodes of the genesis said as it stands in a seal; no signature is verified.
+    """Yield the statements of genesis nodes in a seal; no signature is verified.
 
     Args:
         block: A block of the chain.
@@ -294,7 +295,7 @@ def sealed_statements(
 
 
 def _candidate_of(core: Core) -> Digest:
-    """What the nodes judged in this slot."""
+    """The candidate that the nodes validated in this slot."""
     body = core.body
     return NO_CANDIDATE if body is None or isinstance(body, Genesis) else candidate_digest(body)
 
@@ -307,7 +308,7 @@ def _proposed(
 
 
 def votes_of(block: Block, value: Digest, known: SealContext) -> dict[NodeId, Statement]:
-    """What each known voter of a seal said, if it is what the chain's protocol decides by.
+    """The statement of each known voter of a seal, if it decides in the chain's protocol.
 
     No signature is verified.
     """
@@ -319,13 +320,13 @@ def votes_of(block: Block, value: Digest, known: SealContext) -> dict[NodeId, St
 
 
 def signature_check(code: str, signed: Signed[Statement], known: SealContext) -> SignatureCheck:
-    """What has to verify for a node of the genesis to have said this; ``code`` if it does not."""
+    """The signature check for a genesis node's statement; it fails with ``code``."""
     node = signed.node
     signer = known.chain_id, known.members.nodes[node], known.members.digests[node]
     return _statement_check.__wrapped__(code, signed.statement, node, signed.signature, *signer)
 
 
-@lru_cache(SEAL_ENTRIES_MAX)  # replicas hold the same votes
+@lru_cache(SEAL_ENTRIES_MAX)  # replicas contain the same votes
 def _statement_check(
     code: str,
     statement: Statement,
@@ -350,7 +351,7 @@ def _verdict_check(
 def valid_votes(
     block: Block, value: Digest, known: SealContext, verify: Verify = invalid
 ) -> dict[NodeId, Statement]:
-    """The votes for a block that stand in its seal, and whose signatures verify.
+    """The votes for a block in its seal whose signatures verify.
 
     Args:
         block: A block of the chain.
@@ -374,9 +375,10 @@ def valid_votes(
 def violation_in(
     block: Block, value: Digest, known: SealContext, leader: NodeId
 ) -> Violation | None:
-    """What an audit of the owner's replica would hold against a block, signatures apart.
+    """The violation that an audit of the owner's replica would find, ignoring signatures.
 
-    A hospital asks before it appends: what its own audit refuses it does not record.
+    A hospital calls this before it appends, so that it records nothing that its own audit would
+    reject.
     """
     judged = _candidate_of(block.core)
     found = chain(

@@ -27,7 +27,7 @@ from .state import ChainState
 
 
 def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) -> None:
-    """What a slot may decide: a model up to the last round, then the end; or nothing."""
+    """Check what a slot decides: a model up to the last round, then the end; or nothing."""
     if core.proposer is not None and core.proposer not in state.members.nodes:
         raise Violation("BAD_PROPOSER", "a member", core.proposer)
     if (candidate is None) is not (core.proposer is None):
@@ -70,7 +70,7 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
 
 
 def _former(state: ChainState, candidate: Candidate) -> set[NodeId]:
-    """Evidence convicts also who has left since."""
+    """Evidence can also convict a former member."""
     if not isinstance(candidate, EvidenceNotice):
         return set()
     return {node for each in state.memberships for node in each.nodes}
@@ -133,7 +133,7 @@ def _check_contributions(
     if any((entry.proof is not None) is not proven for entry in candidate.updates):
         expected = "a proof of every update" if proven else "no proofs"
         raise Violation("BAD_NORM", expected, "others")
-    members = state.members.nodes  # what strangers say is looked at no further
+    members = state.members.nodes  # content from non-members is not examined further
     check_row_counts(
         state.consented, (each for each in candidate.updates if each.author in members)
     )
@@ -145,7 +145,7 @@ def _check_contributions(
 
 
 def _check_quarantine(state: ChainState, notice: MembershipNotice) -> None:
-    """Nobody is quarantined before the coalition's rule says so."""
+    """Check that the coalition's rule allows a quarantine."""
     if notice.action is not Action.QUARANTINE:
         return
     if not state.may_quarantine(notice.node):
@@ -155,14 +155,14 @@ def _check_quarantine(state: ChainState, notice: MembershipNotice) -> None:
 
 
 def _check_return(state: ChainState, notice: MembershipNotice) -> None:
-    """A vote ends a quarantine, and never what evidence proves."""
+    """A vote can end a quarantine, but never a conviction by evidence."""
     if notice.action is Action.RETURN and notice.node not in state.quarantined:
         found = f"{notice.node} is proven faulty" if notice.node in state.convicted else "none"
         raise RefusedChange("BAD_RETURN", f"a quarantine of {notice.node}", found)
 
 
 def _check_count(state: ChainState, notice: MembershipNotice) -> None:
-    """Where updates are hidden there are neither too few members nor too many."""
+    """Check that the number of members is within the limits of masking."""
     change = {Action.JOIN: 1, Action.LEAVE: -1}.get(notice.action, 0)
     count = len(state.members.nodes) + change
     if state.genesis.masks and change and not MEMBERS_MIN <= count <= MEMBERS_MAX:
@@ -187,7 +187,7 @@ def _check_end(state: ChainState, core: Core, candidate: EndCandidate) -> None:
 
 
 def _named(candidate: Candidate) -> set[NodeId]:
-    """The nodes that a candidate names as authors or culprits; who joins need not be known yet."""
+    """The nodes that a candidate names as authors or culprits; a joining node may be unknown."""
     match candidate:
         case ModelCandidate() | CollectionCandidate():
             return {entry.author for entry in candidate.updates}

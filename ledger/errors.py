@@ -3,7 +3,7 @@
 from tclearn.errors import Error
 
 WORDS_MAX = 1000
-"""Characters of what was expected or found that are kept: a record may name a thousand nodes."""
+"""The most characters kept of an expected or found value; a block may name a thousand nodes."""
 
 
 class LedgerError(Error):
@@ -15,7 +15,7 @@ class StoreError(LedgerError):
 
 
 class BlobError(LedgerError):
-    """A blob is missing or its content is not what its name says."""
+    """A blob is missing or its content does not match its name."""
 
 
 class Violation(LedgerError):  # noqa: N818 (a broken rule of the ledger, not a failure of ours)
@@ -28,12 +28,12 @@ class Violation(LedgerError):  # noqa: N818 (a broken rule of the ledger, not a 
 
     @property
     def expected(self) -> str:
-        """What the rule asks for."""
+        """The expected value."""
         return _cut(str(self.args[1]))
 
     @property
     def found(self) -> str:
-        """What stood there instead."""
+        """The value that was found."""
         return _cut(str(self.args[2]))
 
     def __str__(self) -> str:

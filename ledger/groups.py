@@ -25,14 +25,14 @@ Matrix = Sequence[Sequence[int]]
 def draw_groups(
     authors: Set[NodeId], colluders: int, suspects_max: int, seed: Digest
 ) -> tuple[frozenset[NodeId], ...]:
-    """Return the groups to test, in order; none where the authors are too few.
+    """Return the groups to test, in order; none if the authors are too few.
 
-    The same authors and seed give the same groups, so a repeated search opens no new combination.
+    The same authors and seed give the same groups, so a repeated search reveals no new combination.
 
     Args:
-        authors: Of the sum that was rejected.
+        authors: The authors of the rejected sum.
         colluders: f.
-        suspects_max: How many hospitals can be left out; no cell is larger.
+        suspects_max: The number of hospitals that can be left out; no cell is larger.
         seed: Determines the draw.
     """
     order = sorted(authors, key=lambda node: digest("tclearn/groups/v1", [seed, node]))
@@ -44,7 +44,7 @@ def draw_groups(
 
 @lru_cache(64)
 def design(count: int, colluders: int, suspects_max: int) -> Matrix:
-    """Return the safe design with the smallest cells for so many authors; empty if none exists."""
+    """Return the safe design with the smallest cells for a number of authors; may be empty."""
     for splits in range(min(SPLITS_MAX, count.bit_length() - 1), 0, -1):
         if count > suspects_max << splits:
             break

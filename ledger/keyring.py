@@ -33,13 +33,13 @@ from .storage.frames import StoredRecord, TornTail
 def follow(records: Iterable[StoredRecord | TornTail]) -> Iterator[tuple[ChainState, "Keyring"]]:
     """Yield the chain after each block of a replica, and whose keys count on it.
 
-    Ends where nothing more can be placed: what is wrong there is for an audit to say.
+    Stops at the first block that cannot be placed; an audit reports the cause.
 
     Args:
         records: The records, as they are read.
 
     Raises:
-        StoreError: When they cannot be read.
+        StoreError: They cannot be read.
     """
     state: ChainState | None = None
     keys: Keyring | None = None
@@ -71,7 +71,7 @@ class Keyring:
         self.genesis = genesis
         """The genesis block."""
         self.history = state.memberships
-        """Who decided so far, as far as quorums have signed it."""
+        """The membership history, as far as quorums have signed it."""
         self._verify = verify
         self._founders = authority(state, None)
         self._last, self._value = genesis, state.chain_id
@@ -83,9 +83,8 @@ class Keyring:
         """Take in the next block of the chain.
 
         Args:
-            block: The block.
             value: Its core hash.
-            history: Who decided so far, as the chain itself says.
+            history: The membership history according to the chain itself.
         """
         self._last, self._value = block, value
         self._votes = self._speaks = None
@@ -93,7 +92,7 @@ class Keyring:
             return
         if self.speaks:
             self.history = history
-        else:  # from here on nobody knows who decides
+        else:  # from here on the members are unknown
             self._lost, self._speaks = True, False
 
     @property
@@ -103,16 +102,16 @@ class Keyring:
 
     @property
     def founded(self) -> Genesis:
-        """What the genesis says."""
+        """The content of the genesis."""
         return self._founders.genesis
 
     def deciding(self, slot: int) -> SealContext:
-        """Who decides a slot, up to the one after the last block."""
+        """The members that decide a slot, up to the one after the last block."""
         return replace(self._founders, members=deciding(self.history, slot))
 
     @property
     def speaks(self) -> bool:
-        """Whether a quorum has signed the last block; of a genesis, everybody that it names."""
+        """Whether a quorum has signed the last block; for a genesis, all nodes that it names."""
         if self._speaks is None:
             self._speaks = not self._lost and self._is_signed()
         return self._speaks

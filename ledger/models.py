@@ -36,7 +36,7 @@ Models = tuple[AcceptedModel, ...]
 
 
 def models_after(models: Models, core: Core) -> Models:
-    """The models that are left after a block; the last one is in force."""
+    """The models that are left after a block; the last one is current."""
     match core.type, core.body:
         case RecordType.ACCEPTED, ModelCandidate(model=model, global_score=score):
             best = max(score, models[-1].best_score)

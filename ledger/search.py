@@ -22,7 +22,7 @@ from .groups import draw_groups
 
 
 class SearchStage(StrEnum):
-    """What the next round requires."""
+    """The requirement of the next round."""
 
     IDLE = "idle"
     DIRECTION = "direction"
@@ -45,7 +45,7 @@ class Roster:
 
     @property
     def spare(self) -> int:
-        """How many hospitals can be left out."""
+        """The number of hospitals that can be left out."""
         return len(self.nodes) - self.threshold
 
 
@@ -54,7 +54,7 @@ class Search:
     """The state of the search between two rounds."""
 
     stage: SearchStage = SearchStage.IDLE
-    """What the next round requires."""
+    """The requirement of the next round."""
     uncleared: frozenset[NodeId] = frozenset()
     """Authors of the last rejected model that may have poisoned it."""
     count: int = 0

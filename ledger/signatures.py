@@ -1,6 +1,6 @@
 """Verifying the signatures of a seal: at once, or each distinct one once, on several threads.
 
-The replicas of a run hold the same votes. A signature that was verified for one replica is not
+The replicas of a run contain the same votes. A signature that was verified for one replica is not
 verified again for the next while both are read side by side, which is why the audit reads them side
 by side. The providers release the interpreter's lock while they verify, so threads help.
 """
@@ -22,7 +22,7 @@ REMEMBERED_MAX = 2048
 """Outcomes that are kept for the other replicas; about 7 MiB of ML-DSA-65 signatures."""
 
 Outcome = Callable[[], str | None]
-"""Waits for a verification; what was found instead of a valid signature, or None."""
+"""Waits for a verification; returns the description of an invalid signature, or None."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,27 +32,27 @@ class SignatureCheck:
     code: str
     """The finding if it does not."""
     node: NodeId
-    """Whose it has to be."""
+    """The expected signer."""
     key: PublicKey
     """The key of the genesis."""
     label: str
     """The domain label, first in the message and the FIPS 204 context."""
     fields: Sequence[Value]
-    """What is signed, after the label."""
+    """The signed fields, after the label."""
     signature: bytes
     """The signature."""
 
     def violation(self, found: str) -> Violation:
-        """What is wrong if this is found instead of a valid signature."""
+        """The violation for an invalid signature with this description."""
         return Violation(self.code, f"a signature by {self.node} over {self.label}", found)
 
 
 Verify = Callable[[SignatureCheck], str | None]
-"""Verifies a signature; what was found instead of a valid one, or None."""
+"""Verifies a signature; returns the description of an invalid one, or None."""
 
 
 def invalid(check: SignatureCheck) -> str | None:
-    """What is found instead of a valid signature, or None."""
+    """The description of an invalid signature; None if it is valid."""
     return _verify(
         check.key, preimage(check.label, check.fields), check.signature, check.label.encode()
     )
@@ -84,7 +84,7 @@ class SignatureVerifier:
         """Distinct signatures verified."""
 
     def submit(self, check: SignatureCheck) -> Outcome:
-        """Verify now, or on another thread; or look up what is known already."""
+        """Verify now, or on another thread; or use the cached result."""
         known = self._known.get(check.signature)
         if known is not None and (known[0] is check or _claim(known[0]) == _claim(check)):
             return known[1]
@@ -102,7 +102,7 @@ class SignatureVerifier:
         return outcome
 
     def invalid(self, check: SignatureCheck) -> str | None:
-        """What is found instead of a valid signature, or None; waits for it."""
+        """The description of an invalid signature, or None; waits for the verification."""
         return self.submit(check)()
 
     def __enter__(self) -> "SignatureVerifier":

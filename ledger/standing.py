@@ -15,7 +15,7 @@ from .format.notice import Action, EvidenceNotice, MembershipNotice
 from .format.versions.format import Format
 
 REFUSED: Final = "refused/"
-"""What stands before an author's name among the scores of a verdict that refuses his update."""
+"""The prefix of an author's name among the scores of a verdict that refuses its update."""
 
 
 def refusal_of(author: NodeId) -> str:
@@ -27,18 +27,18 @@ def refusal_of(author: NodeId) -> str:
 class Rejection:
     """A reason against one node.
 
-    Either a rejected model that it alone had trained and put forward, so that nobody else can have
-    made it bad, or an accepted one from which its update was left out.
+    Either a rejected model that it alone had trained and put forward, so that no other node can
+    have spoiled it, or an accepted one from which its update was left out.
     """
 
     height: int
-    """Where it stands."""
+    """The height of its block."""
     refused_by: frozenset[NodeId]
-    """Whose verdicts against it stand in this replica."""
+    """The nodes whose rejecting verdicts are in this replica."""
 
 
 Counted = Mapping[NodeId, tuple[Rejection, ...]]
-"""What is counted against whom, the last ones; without entry for a node that has none."""
+"""The latest rejections of each node; a node without any has no entry."""
 
 
 def rejections_after(
@@ -48,16 +48,15 @@ def rejections_after(
     may_quarantine: Callable[[NodeId], bool],
     by: Format,
 ) -> Counted:
-    """Count a rejected model against its proposer if it is the only author, else against nobody.
+    """Count a rejected model against its proposer, only if that is its sole author.
 
-    A leader can leave out every update but one, and put any model beside that one.
+    A leader can leave out every update but one, and propose any model with it.
 
     Args:
-        counted: What was counted before the block.
-        block: The block.
-        needed: How many are enough for a quarantine; 0 where none are counted.
+        counted: The counts before the block.
+        needed: The count that allows a quarantine; 0 if nothing is counted.
         may_quarantine: Whether the count before the block allowed it.
-        by: The format of the ledger, whose rule holds.
+        by: The format of the ledger, whose rule applies.
     """
     core = block.core
     returned = about(core, Action.RETURN)
@@ -83,12 +82,11 @@ def rejections_after(
 def left_out_after(
     counted: Counted, block: Block, needed: int, contributing: Set[NodeId]
 ) -> Counted:
-    """Count an accepted model against the authors who have no part in it, where all contribute.
+    """Count an accepted model against authors that are left out of it, if all contribute.
 
     Args:
-        counted: What was counted before the block.
-        block: The block.
-        needed: How many are enough for a quarantine; 0 where none are counted.
+        counted: The counts before the block.
+        needed: The count that allows a quarantine; 0 if nothing is counted.
         contributing: The members that are not excluded.
     """
     core = block.core
@@ -119,16 +117,16 @@ def _refusers(block: Block, candidate: Digest) -> frozenset[NodeId]:
 
 
 def excluded_after(excluded: frozenset[NodeId], core: Core) -> frozenset[NodeId]:
-    """Who neither leads nor contributes after a block."""
+    """The members that neither lead nor contribute after a block."""
     taken_out = convicted_by(core) | about(core, Action.QUARANTINE)
     return (excluded | taken_out) - about(core, Action.RETURN)
 
 
 def consented_after(consented: Mapping[NodeId, int], core: Core) -> Mapping[NodeId, int]:
-    """From how many records who may learn, after a block.
+    """The number of records that each member may train on, after a block.
 
     Raises:
-        Violation: ``BAD_CONSENT``: consent that was withdrawn does not come back.
+        Violation: ``BAD_CONSENT``: consent that was withdrawn cannot be restored.
     """
     match core.type, core.body:
         case RecordType.MEMBERSHIP, MembershipNotice(action=Action.JOIN) as said:
@@ -148,7 +146,7 @@ def consented_after(consented: Mapping[NodeId, int], core: Core) -> Mapping[Node
 
 
 def check_row_counts(consented: Mapping[NodeId, int], updates: Iterable[UpdateEntry]) -> None:
-    """Check that nobody says that it learned from more records than it may.
+    """Check that no author claims more records than it may train on.
 
     Raises:
         Violation: ``BAD_CONSENT``.
@@ -161,7 +159,7 @@ def check_row_counts(consented: Mapping[NodeId, int], updates: Iterable[UpdateEn
 
 
 def convicted_by(core: Core) -> frozenset[NodeId]:
-    """Whom the evidence of a block convicts."""
+    """The members that the evidence of a block convicts."""
     match core.type, core.body:
         case RecordType.EVIDENCE, EvidenceNotice(culprits=culprits):
             return frozenset(culprits)
@@ -170,7 +168,7 @@ def convicted_by(core: Core) -> frozenset[NodeId]:
 
 
 def about(core: Core, action: Action) -> frozenset[NodeId]:
-    """Whom a block does something to; nobody where that was turned down."""
+    """The members that a block affects; none if it was rejected."""
     match core.type, core.body:
         case RecordType.MEMBERSHIP, MembershipNotice(node=node) as said if said.action is action:
             return frozenset((node,))

@@ -14,7 +14,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 @unique
 class Purpose(StrEnum):
-    """What a message, or a part of one, is for."""
+    """The purpose of a message, or of a part of one."""
 
     UPDATE = "update"
     PROPOSAL = "proposal"
@@ -51,7 +51,7 @@ class Disclosure(Enum):
 
 
 class Checks(NamedTuple):
-    """How much the receiver of a message has to verify."""
+    """The verification work for the receiver of a message."""
 
     signatures: int = 0
     proofs: int = 0
@@ -95,5 +95,5 @@ class WireMessage:
         return None
 
     def checks(self, height: int) -> Checks:
-        """What a receiver with a ledger of this height verifies; by default one signature."""
+        """The checks of a receiver with a ledger of this height; by default one signature."""
         return Checks(signatures=1)

@@ -23,19 +23,19 @@ def seal_for_all(
 
     Args:
         senders: This member's end of each session.
-        kind: What the message is.
+        kind: The type of the message.
         data: The message.
-        key: 32 fresh secret bytes that serve for nothing else.
+        key: 32 fresh secret bytes that are used for nothing else.
 
     Returns:
-        What all receivers get, and the record that each gets besides.
+        The ciphertext for all receivers, and the additional record for each.
     """
     sealed = ChaCha20Poly1305(key).encrypt(_NONCE, data, kind.encode())
     return sealed, tuple(sender.seal(kind, key) for sender in senders)
 
 
 def open_broadcast(receiver: Receiver, kind: str, record: bytes, sealed: bytes) -> bytes:
-    """Return the message that was sealed for all, by the record for one receiver.
+    """Decrypt a broadcast message, using one receiver's record.
 
     Raises:
         ChannelError: The record is refused, or the message is not the one that it belongs to.

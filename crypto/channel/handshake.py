@@ -8,7 +8,7 @@ the two messages. The ephemeral key is discarded after the answer, so no stored 
 session later. Session keys are not stored either: a crash leads to a new session, and no record
 number is reused under an old key.
 
-Source: a signed KEM, as TLS 1.3 (RFC 8446, section 4) with a KEM in the place of its key exchange.
+Source: a signed KEM, as TLS 1.3 (RFC 8446, section 4) with a KEM instead of its key exchange.
 """
 
 import hmac
@@ -36,18 +36,18 @@ SECRET_SIZE: Final = 32
 
 @dataclass(frozen=True, slots=True)
 class Link:
-    """Whose session it is, and when."""
+    """The two members and the epoch of a session."""
 
     chain: Digest
     """The coalition."""
     epoch: int
-    """Its epoch: keys of one serve in no other."""
+    """Its epoch: keys are valid in one epoch only."""
     low: NodeId
-    """The member that begins: the name that comes first."""
+    """The initiator: the member whose name sorts first."""
     high: NodeId
     """The other one."""
     suite: Suite = Suite.HYBRID
-    """What the secret is sealed by."""
+    """The suite that encrypts the secret."""
 
     def __post_init__(self) -> None:
         if not self.low < self.high:
@@ -55,7 +55,7 @@ class Link:
 
     @property
     def fields(self) -> list[Value]:
-        """What both sign."""
+        """The fields that both members sign."""
         return [self.chain, self.epoch, self.low, self.high, self.suite.value]
 
 
@@ -64,11 +64,11 @@ class SessionKeys:
     """The two keys of a session. Secret."""
 
     link: Link
-    """Whose they are."""
+    """The session that they belong to."""
     upward: bytes = field(repr=False)
-    """For what ``low`` sends."""
+    """The key for messages from ``low``."""
     downward: bytes = field(repr=False)
-    """For what ``high`` sends."""
+    """The key for messages from ``high``."""
 
     def key_of(self, sender: NodeId) -> bytes:
         """The key under which a member sends."""
@@ -95,10 +95,9 @@ class PendingSession:
 
 
 def offer(link: Link, seed: bytes, signer: PrivateKey) -> PendingSession:
-    """Begin a session; ``message`` of what is returned goes to the other member.
+    """Begin a session; the result's ``message`` goes to the other member.
 
     Args:
-        link: Whose session it is.
         seed: 32 fresh secret bytes.
         signer: The signing key of ``link.low``.
     """
@@ -136,8 +135,9 @@ def accept(pending: PendingSession, answered: bytes, answerer: PublicKey) -> Ses
     """Return the keys of a session whose offer was answered, and forget the fresh key.
 
     Raises:
-        ChannelError: The answer is malformed, to another offer or not signed by that key: the offer
-            stays open. Or it was signed and does not open, or another was accepted: it is spent.
+        ChannelError: If the answer is malformed, answers another offer, or is not signed by that
+            key, the offer stays open. If it is signed but fails to decrypt, or another answer was
+            accepted, the offer is spent.
     """
     link = pending.link
     fields = _signed_fields(answered, ANSWER_LABEL, answerer, link.high)

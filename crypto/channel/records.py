@@ -3,8 +3,8 @@
     record = u64 number | ChaCha20-Poly1305(key of the direction, nonce = 0^4 | number, about, data)
     about  = [chain, epoch, sender, receiver, kind, number]
 
-Messages may overtake one another: the receiver remembers the last 1,024 numbers and refuses what it
-has seen or cannot remember. Where order matters, it takes the next number only.
+Messages may overtake one another: the receiver remembers the last 1,024 numbers and refuses
+replayed and older ones. If order matters, it takes the next number only.
 
 Source: RFC 8439 for the cipher; RFC 6479 for the window.
 """
@@ -62,7 +62,7 @@ class Receiver:
         self._link, self._sender, self._ordered = keys.link, sender, ordered
         self._cipher = ChaCha20Poly1305(keys.key_of(sender))
         self._next = 0
-        self._seen = 0  # bit i: number _next - 1 - i was opened
+        self._seen = 0  # bit i: number _next - 1 - i was received
 
     def open(self, kind: str, record: bytes) -> bytes:
         """Return the message of a record.
@@ -110,8 +110,8 @@ class Receiver:
 class Channel:
     """A member's end of a link, over one session after another.
 
-    Whoever replays an old offer must not cut a session that works: keys that were *answered* with
-    take over when a record opens under them, and not before.
+    A replayed offer must not break a working session, so the keys of an *answer* take over only
+    once a record decrypts under them.
     """
 
     def __init__(self, owner: NodeId, keys: SessionKeys) -> None:
@@ -131,7 +131,7 @@ class Channel:
         """Return the message of a record from the other member.
 
         Raises:
-            ChannelError: It opens neither under the keys in use nor under new ones.
+            ChannelError: It decrypts neither under the current keys nor under new ones.
         """
         try:
             return self._receiver.open(kind, record)

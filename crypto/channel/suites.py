@@ -33,7 +33,7 @@ _ML_KEM_SEED_SIZE: Final = 64
 
 
 class Suite(StrEnum):
-    """What a message is sealed by, under the name that scenarios use."""
+    """An encryption suite, under the name that scenarios use."""
 
     HYBRID = "hybrid"
     """X-Wing (X25519 and ML-KEM-768), HKDF-SHA256, ChaCha20-Poly1305."""
@@ -61,17 +61,17 @@ class KemPublicKey:
     """A key to seal messages to; whether it is one is seen when it is used."""
 
     suite: Suite
-    """What it is for."""
+    """Its suite."""
     raw: bytes
     """X25519: RFC 7748. X-Wing: the key of ML-KEM-768, then that of X25519."""
 
 
 @dataclass(frozen=True, slots=True)
 class KemPrivateKey:
-    """A key that opens messages; no text form shows it."""
+    """A decryption key; no text form reveals it."""
 
     public_key: KemPublicKey
-    """What messages are sealed to."""
+    """The key that messages are encrypted to."""
     handle: Any = field(repr=False, compare=False)
     """The key of `cryptography`."""
     secret: bytes = field(repr=False, compare=False)
@@ -112,11 +112,11 @@ def seal(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
 
     Args:
         key: The receiver's.
-        info: What the message is about; whoever opens it says the same.
+        info: The context of the message; decryption needs the same value.
         data: The message.
 
     Raises:
-        ChannelError: The key is none: of another length or suite, not reduced, of small order.
+        ChannelError: The key is invalid: wrong length or suite, not reduced, or of small order.
     """
     try:
         loaded = _loaded(key)
@@ -128,10 +128,10 @@ def seal(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
 
 
 def open_sealed(key: KemPrivateKey, info: Sequence[Value], sealed: bytes) -> bytes:
-    """Return the message that was sealed to a key.
+    """Decrypt a message that was encrypted to a key.
 
     Raises:
-        ChannelError: It was altered, or sealed to another key or about something else.
+        ChannelError: It was altered, or encrypted to another key or with another context.
     """
     suite = key.public_key.suite
     try:

@@ -22,9 +22,9 @@ class Signed(Generic[T]):
     """A statement with the signature of its node; nothing is checked by making one."""
 
     statement: T
-    """What is stated."""
+    """The signed statement."""
     node: NodeId
-    """Who states it."""
+    """Its signer."""
     signature: bytes
     """The signature of the statement's fields under its label, by the key of the node."""
 

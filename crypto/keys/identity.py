@@ -34,10 +34,10 @@ def node_id(text: str) -> NodeId:
 
 @lru_cache(maxsize=NODES_MAX)
 def natural(name: str) -> tuple[tuple[tuple[int, str], ...], str]:
-    """Return what names are sorted by where people read them: hospital-2 before hospital-10.
+    """Return the sort key of names for readers: hospital-2 before hospital-10.
 
-    Runs of digits are compared as numbers, what stands between them as text; names that are equal
-    then, such as h1 and h01, as text. Records and encodings sort by bytes instead.
+    Runs of digits are compared as numbers, and the rest as text; ties, such as h1 and h01, are
+    broken as text. Records and encodings sort by bytes instead.
     """
     pieces = enumerate(_DIGITS.split(name))  # every other piece is a number
     numbers = ((place % 2, piece.lstrip("0") if place % 2 else piece) for place, piece in pieces)

@@ -10,14 +10,14 @@ from .providers.interface import Sign
 
 @dataclass(frozen=True, slots=True, repr=False)
 class PublicKey:
-    """A public key of the right length; whether anybody holds its private key is another matter.
+    """A public key of the right length; this does not show that a private key exists.
 
     Raises:
         SignatureError: The length is not that of the algorithm.
     """
 
     algorithm: Algorithm
-    """What it verifies."""
+    """Its signature algorithm."""
     raw: bytes
     """The encoding of FIPS 204 or RFC 8032, without any wrapping."""
 
@@ -41,7 +41,7 @@ class PublicKey:
 
 
 def parse_public_key(algorithm: str, raw: bytes) -> PublicKey:
-    """Return a public key from what stands in a record.
+    """Return a public key from its stored form.
 
     Raises:
         SignatureError: The algorithm is unknown, or the length is not the one it has.
@@ -57,15 +57,15 @@ class PrivateKey:
     """A key pair, made by ``crypto.keys.signature.private_key``; no text form shows its secret."""
 
     public_key: PublicKey
-    """Whom it signs for."""
+    """The matching public key."""
     provider: str
     """The name of the provider that signs."""
     seed: bytes = field(repr=False)
     """The 32 bytes that the key pair is made from: the secret."""
     signer: Sign = field(repr=False, compare=False)
-    """The loaded private key, in the hands of its provider."""
+    """The loaded private key, owned by its provider."""
 
     @property
     def algorithm(self) -> Algorithm:
-        """What it signs with."""
+        """Its signature algorithm."""
         return self.public_key.algorithm

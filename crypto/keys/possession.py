@@ -1,9 +1,9 @@
 """Proofs that a node holds the private key of its public key.
 
 A proof of possession ties a public key to one name in one run. It stops a node from registering
-somebody else's key as its own, and it exposes bytes that are no key at all. It cannot show that
-*only* the node can sign: a node may publish its seed, or choose an ML-DSA key under which anybody
-can sign (one with a small t1). Such a node can be impersonated, and nobody else.
+another node's key as its own, and it exposes bytes that are not a key. It cannot show that *only*
+the node can sign: a node may publish its seed, or choose an ML-DSA key under which anybody can sign
+(one with a small t1). Such a node can be impersonated, but no other node can.
 """
 
 from typing import Final
@@ -19,7 +19,7 @@ POSSESSION_LABEL: Final = "tclearn/pop/v1"
 """The label of a proof of possession."""
 
 _RHO_SIZE: Final = 32
-"""Bytes of rho, which stands before t1 in an ML-DSA public key (FIPS 204, algorithm 22)."""
+"""Bytes of rho, which precedes t1 in an ML-DSA public key (FIPS 204, algorithm 22)."""
 
 
 def prove_possession(key: PrivateKey, run_id: bytes, node: NodeId) -> bytes:
@@ -52,5 +52,5 @@ def check_generated(public_key: PublicKey, node: NodeId) -> None:
 
 
 def possession_fields(public_key: PublicKey, run_id: bytes, node: NodeId) -> list[Value]:
-    """What a proof of possession is signed over, after its label."""
+    """The fields that a proof of possession signs, after its label."""
     return [run_id, node, public_key.algorithm, public_key.raw]

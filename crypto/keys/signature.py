@@ -33,14 +33,13 @@ __all__ = [
 ]
 
 LOADED_KEYS_MAX: Final = 1024
-"""How many public keys are kept in the form that their provider loaded."""
+"""The number of public keys that are cached in their provider's form."""
 
 
 def private_key(algorithm: Algorithm, seed: bytes, provider: str | None = None) -> PrivateKey:
     """Make the key pair of a seed: the same one with every provider.
 
     Args:
-        algorithm: What the key signs with.
         seed: 32 secret bytes (xi of FIPS 204, the private key of RFC 8032).
         provider: A provider by name; None for the choice of the environment.
 

@@ -55,7 +55,7 @@ def under_streams(words: Words, streams: Iterable[Stream]) -> Words:
 
 
 def _blocks(seed: bytes, size: int) -> Iterator[Words]:
-    """Yield the words of a stream that are below p, so many at a time."""
+    """Yield the words of a stream that are below p, in blocks."""
     rest: Words = np.empty(0, np.uint32)
     for piece in pieces(seed, _WORD_SIZE * size):
         found = np.frombuffer(piece, "<u4")
@@ -72,7 +72,7 @@ def residues(values: Ints) -> Words:
 
 
 def nearest(words: Words) -> Ints:
-    """Return the integers nearest to zero that words stand for."""
+    """Return the integers nearest to zero that words represent."""
     return np.where(words > P // 2, words - np.int64(P), words)
 
 
@@ -96,7 +96,7 @@ def word_bytes(words: Words) -> bytes:
 
 
 def read_words(data: bytes, count: int) -> Words | None:
-    """Read so many words; None where bytes are no words of that number."""
+    """Read a number of words; None if the bytes are not that many valid words."""
     if len(data) != _WORD_SIZE * count:
         return None
     found = np.frombuffer(data, "<u4").astype(np.uint32)

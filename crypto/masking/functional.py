@@ -43,7 +43,7 @@ class Functional:
     """F for one author."""
 
     params: Params
-    """Of its proof."""
+    """The parameters of its proof."""
     left: NDArray[np.float64] = field(repr=False)
     """Limbs of a_r, the low ones first: float64[8, m + 16]."""
     right: Ints = field(repr=False)
@@ -69,12 +69,11 @@ def functional(params: Params, seed: bytes, proof: bytes) -> Functional:
     """Return the functional of an author.
 
     Args:
-        params: Of its proof.
         seed: 32 bytes that follow from all that the author has signed in the slot.
         proof: Its norm proof.
 
     Raises:
-        ProofError: The bytes are no proof.
+        ProofError: The bytes are not a proof.
     """
     challenges = response_challenges(params, proof)
     drawn = uniform_words(seed, VALUE_COUNT * (params.payload + N))

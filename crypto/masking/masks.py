@@ -4,10 +4,10 @@
     Y_i = y_i + E'(b_i) + sum_j E'(s_ij, i)
 
 X_i hides the payload of a norm proof, Y_i the mask of its response. Pair masks cancel in the sum of
-X; what is left are the masks of each author's own seed b_i, which it shows once the ledger says
-whose vectors are in the sum, and those with partners who are not in it. The masks of Y are the
-author's own and never cancel: if they did, the Y of two members, which a dispute shows, would give
-their vectors away.
+X; the masks that remain are those of each author's own seed b_i, which it reveals once the ledger
+fixes the authors of the sum, and those with partners outside the sum. The masks of Y are the
+author's own and never cancel: if they did, the Y of two members, which a dispute reveals, would
+leak their vectors.
 
 Source: Bonawitz et al., Practical secure aggregation (CCS 2017), double masks.
 """
@@ -32,7 +32,7 @@ PairName: TypeAlias = tuple[str, str]
 
 @dataclass(frozen=True, slots=True)
 class Mask:
-    """What hides one member's vectors in one slot. Secret."""
+    """The mask of one member's vectors in one slot. Secret."""
 
     payload: Words = field(repr=False)
     """Added to the payload, uint32[R (m + 16) 256]."""
@@ -56,12 +56,12 @@ def pair_of(member: str, other: str) -> PairName:
 
 
 def own_mask(params: Params, seed: bytes) -> Mask:
-    """Return what a member's own seed adds."""
+    """Return the mask from a member's own seed."""
     return _mask(params, [_own_streams(seed)])
 
 
 def pair_mask(params: Params, seed: bytes, author: str, partner: str) -> Mask:
-    """Return what the seed of a pair adds to the vectors of one of its members."""
+    """Return the mask that the seed of a pair adds for one of its members."""
     return _mask(params, [_pair_streams(seed, author, partner)])
 
 
@@ -69,7 +69,6 @@ def mask_of(params: Params, author: str, own_seed: bytes, pairs: Mapping[str, by
     """Return the mask of a member: its own one, and those of its pairs.
 
     Args:
-        params: Of its norm proof.
         author: Its name.
         own_seed: Its own seed of the slot.
         pairs: By partner, the seed that both have for the slot.
@@ -92,10 +91,9 @@ def unmasked(
     """Return the sum behind a masked one, int64[R, m + 16, 256].
 
     Args:
-        params: Of the norm proofs.
-        masked_sum: The sum of what some members handed in.
+        masked_sum: The sum of some members' masked vectors.
         own_seeds: The own seed of each of them.
-        absent: By such a member and a partner who is not in the sum, the seed that both have.
+        absent: The shared seed of each such member and each partner outside the sum.
     """
     streams = [_own_streams(seed)[0] for seed in own_seeds]
     streams += [_pair_streams(seed, *pair)[0] for pair, seed in absent.items()]
@@ -104,12 +102,12 @@ def unmasked(
 
 
 def _own_streams(seed: bytes) -> tuple[Stream, Stream]:
-    """Return what a member's own seed adds to payload and response."""
+    """Return the masks of payload and response from a member's own seed."""
     return (1, derived(seed, _PAYLOAD)), (1, derived(seed, _RESPONSE))
 
 
 def _pair_streams(seed: bytes, author: str, partner: str) -> tuple[Stream, Stream]:
-    """Return what the seed of a pair adds to both: only the first cancels in a sum."""
+    """Return both masks from the seed of a pair; only the first cancels in a sum."""
     sign = 1 if author < partner else -1
     return (sign, derived(seed, _PAYLOAD)), (1, derived(seed, _RESPONSE, author))
 

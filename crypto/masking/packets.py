@@ -30,7 +30,7 @@ class Dealing:
     """The shares of some secrets."""
 
     bodies: Sequence[bytes] = field(repr=False)
-    """What each holder gets: its share of each secret, in their order."""
+    """The packet of each holder: its share of each secret, in order."""
     digests: bytes
     """The SHA-256 of each share, holder after holder."""
 
@@ -39,10 +39,9 @@ def deal(secrets: Sequence[bytes], holder_count: int, threshold: int, randomness
     """Share secrets of 32 bytes among holders.
 
     Args:
-        secrets: What to share.
         holder_count: Holders.
-        threshold: How many of them rebuild a secret.
-        randomness: 32 secret bytes that serve for nothing else.
+        threshold: The number of holders needed to rebuild a secret.
+        randomness: 32 secret bytes that are used for nothing else.
     """
     columns = [
         split(secret, holder_count, threshold, derived(randomness, _COEFFICIENTS_LABEL, number))
@@ -54,7 +53,7 @@ def deal(secrets: Sequence[bytes], holder_count: int, threshold: int, randomness
 
 
 def shares_in(body: bytes) -> Sequence[bytes]:
-    """Return the shares that stand in a packet."""
+    """Return the shares in a packet."""
     return [body[start : start + SHARE_SIZE] for start in range(0, len(body), SHARE_SIZE)]
 
 
@@ -73,7 +72,7 @@ def open_packet(root: bytes, slot: int, author: str, sealed: bytes) -> bytes:
     """Open a packet.
 
     Raises:
-        MaskingError: It is not what this author sealed for this slot and holder.
+        MaskingError: This author did not encrypt it for this slot and holder.
     """
     try:
         return ChaCha20Poly1305(_key(root, slot, author)).decrypt(_NONCE, sealed, None)
@@ -82,7 +81,7 @@ def open_packet(root: bytes, slot: int, author: str, sealed: bytes) -> bytes:
 
 
 def check_packet(body: bytes, digests: bytes, secret_count: int, holder: int) -> None:
-    """Check that a packet holds the shares that were dealt to a holder.
+    """Check that a packet contains the shares that were dealt to a holder.
 
     Raises:
         MaskingError: It does not.

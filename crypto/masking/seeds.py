@@ -32,7 +32,7 @@ def derived(secret: bytes, label: str, *parts: Value) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class SeedOpening:
-    """The seed of a pair for one slot, with what shows that it is that one."""
+    """The seed of a pair for one slot, with its Merkle path."""
 
     seed: bytes = field(repr=False)
     """32 bytes."""
@@ -47,12 +47,12 @@ def slot_seeds(root: bytes, slot_count: int) -> Sequence[bytes]:
 
 
 def seed_commitment(root: bytes, slot_count: int) -> Digest:
-    """Return what both members of a pair commit to before its first slot."""
+    """Return the commitment of both members of a pair, made before its first slot."""
     return merkle_root([leaf_hash(seed) for seed in slot_seeds(root, slot_count)])
 
 
 def open_seed(root: bytes, slot: int, slot_count: int) -> SeedOpening:
-    """Return the seed of a slot as it is shown to others."""
+    """Return the seed of a slot in the form in which it is revealed."""
     seeds = slot_seeds(root, slot_count)
     path = inclusion_proof([leaf_hash(seed) for seed in seeds], slot - 1)
     return SeedOpening(seeds[slot - 1], path)

@@ -24,8 +24,8 @@ def split(secret: bytes, holder_count: int, threshold: int, randomness: bytes) -
     Args:
         secret: 32 bytes.
         holder_count: Holders.
-        threshold: How many shares rebuild the secret.
-        randomness: 32 secret bytes that serve for nothing else.
+        threshold: The number of shares needed to rebuild the secret.
+        randomness: 32 secret bytes that are used for nothing else.
     """
     drawn = stretched(randomness, _COEFFICIENT_SIZE * (threshold - 1))
     coefficients = [
@@ -45,8 +45,8 @@ def split(secret: bytes, holder_count: int, threshold: int, randomness: bytes) -
 def rebuilt(shares: Mapping[int, bytes]) -> bytes:
     """Return the secret behind shares, by the number of their holder, from 0.
 
-    Whoever rebuilds compares the result with what the dealer committed to: of too few shares, or of
-    false ones, something else comes out.
+    The caller must compare the result with the dealer's commitment: too few or false shares give
+    another value.
 
     Raises:
         MaskingError: No 32 bytes have these shares.

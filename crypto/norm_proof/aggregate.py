@@ -1,9 +1,9 @@
 """The sum check (level 1): does a decrypted sum open the sum of the commitments?
 
-The ciphertexts are added up in public and somebody decrypts the sum. If the result opens the sum of
-the commitments and is as short as it must be, it *is* the sum of vectors that each were proven to
-be within the bounds, whoever decrypted it: decryption and addition are checked as well. Hospitals
-that collude can shift something between each other, no more.
+The ciphertexts are added up in public and some party decrypts the sum. If the result opens the sum
+of the commitments and is as short as it must be, it *is* the sum of vectors that each were proven
+to be within the bounds, whoever decrypted it: decryption and addition are checked as well.
+Hospitals that collude can only shift values between each other.
 
 Source: docs/norm-proof.md.
 """
@@ -35,7 +35,6 @@ def check_sum(
     """Check a sum of payloads against the commitments to its terms.
 
     Args:
-        params: Of the commitments.
         commitments: One for each term, as they were sent.
         total: The decrypted sum of payloads (g_i | r'_i | r''_i), int64[R, m + 16, 256].
         around: The centre that the proofs were about, if there was one.
@@ -44,7 +43,7 @@ def check_sum(
         The sum of the vectors, int64[d].
 
     Raises:
-        ProofError: It is not shown to be that sum.
+        ProofError: The check fails.
     """
     check_centre(params, around)
     members = len(commitments)
@@ -91,7 +90,7 @@ def _sum_of_residues(params: Params, commitments: Sequence[bytes], around: Centr
 
 
 def _without(total: Ints, around: Centre, members: int) -> Ints:
-    """Return the sum without the centres in it; what is out of range before is so after."""
+    """Return the sum without the centres in it; values out of range stay out of range."""
     if largest(total) >= 2**62:
         raise ProofError("sum of payloads: expected shorter entries")
     rest = total.copy()
@@ -100,13 +99,13 @@ def _without(total: Ints, around: Centre, members: int) -> Ints:
 
 
 def _check_lengths(params: Params, total: Ints, members: int) -> None:
-    """Check the norms that a sum of so many terms can have."""
+    """Check that the norms are possible for a sum of this many terms."""
     # Entries first: it keeps them below 2^27 for the norms and for the limbs.
     if largest(total) > members * BOUND_MAX:
         raise ProofError("sum of payloads: expected shorter entries")
     start = 0
     for number, (layer, width) in enumerate(zip(params.layers, params.widths, strict=True)):
-        # With what stands behind the values: a proof is about it as well, so it may be anything.
+        # Include the entries after the values: the proof covers them too, so they may be nonzero.
         if squared_norm(total[:, start : start + width]) > (members * layer.bound) ** 2:
             raise ProofError(f"sum of payloads: expected a shorter sum in layer {number}")
         start += width

@@ -24,19 +24,19 @@ class Claim:
     """The arguments of `verify`."""
 
     params: Params
-    """Of the proof."""
+    """The parameters of the proof."""
     commitment: bytes = field(repr=False)
     """As it was sent."""
     proof: bytes = field(repr=False)
     """As it was sent."""
     context: Context
-    """What the proof must be bound to."""
+    """The context that the proof must be bound to."""
     around: Centre | None = None
     """The centre, if the norm is that of a difference."""
 
 
 def verify_all(claims: Sequence[Claim], *, workers: int = 1) -> tuple[ProofError | None, ...]:
-    """Return what is wrong with each claim, in their order; None where nothing is.
+    """Return the error of each claim, in order; None for a valid one.
 
     Raises:
         ProofError: The number of workers is out of range.

@@ -30,10 +30,10 @@ CENTRE_ENTRY_MAX: Final = 2**26
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Opening:
-    """A commitment and what it commits to: secret but for the commitment."""
+    """A commitment and its opening; everything except the commitment is secret."""
 
     params: Params
-    """Of the commitment."""
+    """The parameters of the commitment."""
     commitment: bytes = field(repr=False)
     """The commitments to all blocks, as they are sent."""
     residues: Ints = field(repr=False)
@@ -44,16 +44,16 @@ class Opening:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Centre:
-    """A public vector v: what is proven is that g - v is short."""
+    """A public vector v: the proof shows that g - v is short."""
 
     params: Params
-    """Of the proofs around it."""
+    """The parameters of the proofs around it."""
     digest: Digest
-    """Of the values."""
+    """The digest of the values."""
     blocks: Ints = field(repr=False)
     """The values, int64[R, m, 256]."""
     image: Ints = field(repr=False)
-    """A1 v_i modulo q, int64[R, kappa, 256]: what moves a commitment from g to g - v."""
+    """A1 v_i modulo q, int64[R, kappa, 256]: the shift of a commitment from g to g - v."""
 
 
 def commit(params: Params, values: Ints, randomness: bytes) -> Opening:
@@ -65,7 +65,7 @@ def commit(params: Params, values: Ints, randomness: bytes) -> Opening:
         randomness: 32 fresh secret bytes.
 
     Raises:
-        ProofError: The values are no such vector.
+        ProofError: The values are not such a vector.
     """
     placed = place(params, checked_values(params, values))
     key = hashed("commit", checked_randomness(randomness), params.tag, placed)
@@ -82,11 +82,10 @@ def centre(params: Params, values: Ints) -> Centre:
     """Prepare a centre v, once for all proofs around it.
 
     Args:
-        params: Of the proofs.
         values: int64[d], below 2^26.
 
     Raises:
-        ProofError: The values are no such vector.
+        ProofError: The values are not such a vector.
     """
     blocks = place(params, checked_values(params, values))
     matrix = public_matrices(params).a[:, :, : params.width]

@@ -37,7 +37,7 @@ class Context:
     ciphertext: bytes
     """Digest of the encrypted payload."""
     members: int
-    """Hospitals in the round: the sums of ciphertexts and commitments have so many terms."""
+    """Hospitals in the round: the sums of ciphertexts and commitments have this many terms."""
     quantiser: str
     """Name of the map from an update to integers, with its scale."""
 

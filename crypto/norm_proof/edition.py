@@ -11,12 +11,12 @@ from typing import Final
 
 @dataclass(frozen=True, slots=True)
 class Edition:
-    """What proofs of one edition are made and verified with."""
+    """The constants of one edition of the proofs."""
 
     domain: bytes
     """Stands before everything that is hashed."""
     matrices_seed: bytes
-    """What the public matrices follow from."""
+    """The seed of the public matrices."""
     hashed_max: int
     """Bytes that SHAKE-256 gives itself; a longer stream is stretched from a seed."""
     gamma_1: int
@@ -26,9 +26,9 @@ class Edition:
     gamma_s: int
     """sigma_s over the largest shift of z_s."""
     commitment_magic: bytes
-    """What a commitment begins with."""
+    """The first bytes of a commitment."""
     proof_magic: bytes
-    """What a proof begins with."""
+    """The first bytes of a proof."""
 
 
 LATEST: Final = Edition(
@@ -54,4 +54,4 @@ EDITIONS: Final[Mapping[int, Edition]] = {
     ),
     2: LATEST,
 }
-"""By the numbers that ledgers know them by."""
+"""The editions, by their numbers in ledgers."""

@@ -40,10 +40,10 @@ _CHALLENGE_LOSS: Final = 0.8  # bits that the refusal of large operator norms co
 
 @dataclass(frozen=True, slots=True)
 class Hardness:
-    """What breaking one assumption costs."""
+    """The cost of breaking one assumption."""
 
     assumption: str
-    """Which one, and what of."""
+    """The assumption and its instance."""
     dimension: int
     """n: rank times 256."""
     norm_log2: float
@@ -71,11 +71,11 @@ class Security:
     soundness_bits: float
     """-log2 of the sum of the errors."""
     assumptions: tuple[Hardness, ...]
-    """What binding and hiding rest on."""
+    """The assumptions of binding and hiding."""
 
 
 def security(params: Params, members: int = 50) -> Security:
-    """Estimate the security of proofs, and of sums of so many commitments."""
+    """Estimate the security of proofs, and of sums of this many commitments."""
     steps = soundness_steps(params)
     total = -math.log2(sum(2.0**-bits for _, bits in steps))
     doubled = 2 * 2 * ETA * 2  # |c' z - c z'| of two transcripts: 2 (2 eta) (2 beta)
@@ -129,7 +129,7 @@ def root_hermite(block_size: int) -> float:
 
 
 def sis_block_size(dimension: int, norm: float) -> int:
-    """Return the block size that finds a SIS solution of this norm; 0 where any vector is one."""
+    """Return the block size that finds a SIS solution of this norm; 0 if any vector is one."""
     if norm >= Q:
         return 0
     target = 2 ** (math.log2(norm) ** 2 / (4 * dimension * math.log2(Q)))

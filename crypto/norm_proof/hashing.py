@@ -22,7 +22,7 @@ from .edition import LATEST, Edition
 from .residues import Q_BITS, Ints, Q
 
 Part: TypeAlias = "bytes | Ints"
-"""What is hashed."""
+"""An input of the hash."""
 
 _SPARE_RESIDUES: Final = 8
 

@@ -27,7 +27,7 @@ class HalfSpace:
     """The vectors g with <v, g> + t >= 0."""
 
     params: Params
-    """Of the proofs about it."""
+    """The parameters of the proofs about it."""
     normal: Ints = field(repr=False)
     """v, int64[d]."""
     offset: int
@@ -35,7 +35,7 @@ class HalfSpace:
     reach: int
     """An upper bound of |<v, g>| + t, for every g within the norm bounds."""
     digest: Digest
-    """Of v and t."""
+    """The digest of v and t."""
     hats: Hat = field(repr=False)
     """The transforms of sigma(v_i), complex[128, R, m]."""
 
@@ -93,7 +93,6 @@ def linear_terms(params: Params, within: Sequence[HalfSpace], hats: Hat) -> Ints
     """Return sigma(v_i)^T x_j, int64[equations, R, count, 256]; zero for the norm equations.
 
     Args:
-        params: Of the proof.
         within: Its half-spaces.
         hats: The vectors x_j, complex[128, columns, count].
     """

@@ -1,8 +1,8 @@
 """The public matrices A, S, A_0 and B', and products with them, in the transform domain.
 
-All follow from a seed and the parameters, so nobody chooses them. A opens the block commitments, S
-the commitment to the slack, (A_0, B') the commitment to the garbage terms. The identity blocks of
-the matrices are not stored.
+All follow from a seed and the parameters, so no party can choose them. A opens the block
+commitments, S the commitment to the slack, (A_0, B') the commitment to the garbage terms. The
+identity blocks of the matrices are not stored.
 
 Source: docs/norm-proof.md.
 """
@@ -44,7 +44,7 @@ class Matrices:
     """The public matrices of some parameters; each is complex[128, 3 * rows, columns]."""
 
     params: Params
-    """What they are the matrices of."""
+    """The parameters that they belong to."""
     digest: Digest
     """pp: the digest of seed and parameters."""
     a: Hat = field(repr=False)
@@ -59,7 +59,7 @@ class Matrices:
 
 @lru_cache(CACHED_MAX)
 def public_matrices(params: Params, seed: bytes | None = None) -> Matrices:
-    """Return the matrices of these parameters, by default from the seed that everybody uses."""
+    """Return the matrices of these parameters, by default from the public seed."""
     edition = params.edition
     seed = edition.matrices_seed if seed is None else seed
     _keep_freed_memory()
@@ -72,9 +72,9 @@ def public_matrices(params: Params, seed: bytes | None = None) -> Matrices:
 
 
 def _keep_freed_memory() -> None:
-    """Have glibc keep what arrays leave behind for the next ones.
+    """Make glibc keep the freed memory of arrays for later ones.
 
-    To take it anew from the system each time costs up to a tenth of a proof. glibc keeps blocks of
+    Requesting it from the system each time costs up to a tenth of a proof. glibc keeps blocks of
     less than the largest that was ever freed (mallopt(3), M_MMAP_THRESHOLD); this one is empty.
     """
     np.empty(2**25 - 2**16, np.uint8)
@@ -107,7 +107,7 @@ def split_vectors(entries: Ints) -> Hat:
 
 
 def _parts(entries: Ints) -> Iterator[slice]:
-    """Yield columns that are transformed together: so many elements stay in the cache."""
+    """Yield columns that are transformed together: this many elements stay in the cache."""
     width = max(1, _TOGETHER // len(entries))
     for start in range(0, entries.shape[1], width):
         yield slice(start, start + width)

@@ -1,6 +1,6 @@
 """Arrays of integers as bits: residues packed, Gaussian integers in Golomb-Rice codes.
 
-Either code is canonical: what is decoded has no other encoding. A Golomb-Rice code has the sign and
+Either code is canonical: a decoded value has no other encoding. A Golomb-Rice code has the sign and
 the low bits of all entries first, then the high bits in unary, ended by a zero each.
 
 Source: docs/norm-proof.md.
@@ -23,7 +23,7 @@ class Response:
     """The code of one array of Gaussian integers."""
 
     shape: tuple[int, ...]
-    """Of the array."""
+    """The shape of the array."""
     low_bits: int
     """Bits that are not in unary."""
     entry_max: int
@@ -54,7 +54,7 @@ def low_bits_for(variance: Fraction) -> int:
 
 
 def pack(values: Ints, bits: int) -> bytes:
-    """Return non-negative integers of so many bits each, 57 at most, one after the other."""
+    """Return non-negative integers of a fixed width, at most 57 bits, packed in sequence."""
     groups = np.zeros((values.size // 8 + 1, 8), np.uint64)
     groups.reshape(-1)[: values.size] = values.reshape(-1)
     rows = np.zeros((len(groups), bits + 8), np.uint8)
@@ -83,7 +83,7 @@ def unpack(data: bytes, count: int, bits: int) -> Ints:
 
 
 def _words(rows: NDArray[np.uint8], bits: int) -> Iterator[tuple[NDArray[np.uint64], np.uint64]]:
-    """Return where eight integers stand that share a row: words of 64 bits, and bits before them.
+    """Return the positions of eight integers that share a row: 64-bit words, and bit offsets.
 
     Eight integers take whole bytes. Words overlap, and are not aligned.
     """

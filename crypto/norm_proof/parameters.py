@@ -30,7 +30,7 @@ LAMBDA_0: Final = 10
 PROJECTIONS: Final = 256
 """Rows of the projection R': one ring element holds the projections of a block."""
 REPETITIONS: Final = 3
-"""Of the check of constant coefficients: its error is (2/q)^3."""
+"""Repetitions of the check of constant coefficients: its error is (2/q)^3."""
 PAIRS: Final = 34
 """Nonzero pairs of a challenge."""
 
@@ -60,7 +60,7 @@ GAMMA_S: Final = LATEST.gamma_s
 STRETCH_MAX: Final = 337
 """The squared norm of a projection over that of its argument, at most, for an honest prover."""
 STRETCH_MIN: Final = 26
-"""The same at least, but for a probability of 2^-128: the lemma of section 6."""
+"""The lower bound, except with probability 2^-128: the lemma of section 6."""
 TAIL: Final = 14
 """Standard deviations within which every entry of a response lies."""
 
@@ -89,7 +89,7 @@ class Layer:
 
 @dataclass(frozen=True)  # no slots: what follows from the fields is computed once
 class Params:
-    """What is proven of how many values; most callers get it from `parameters`.
+    """The statement's size and bounds; most callers get them from `parameters`.
 
     Raises:
         ProofError: The parameters do not exclude that a norm wraps modulo q, or are out of range.
@@ -100,7 +100,7 @@ class Params:
     blocks: int
     """R: blocks that the values are divided into; one opening serves all of them."""
     edition: Edition = LATEST
-    """Of the proofs."""
+    """The edition of the proofs."""
     margins: tuple[int, ...] = ()
     """For each linear inequality <v, g> + t >= 0 that is proven, the largest left side."""
 
@@ -171,7 +171,7 @@ class Params:
 
     @cached_property
     def payload(self) -> int:
-        """Ring elements of values and randomness in a block: what is encrypted."""
+        """Ring elements of values and randomness in a block: the encrypted part."""
         return self.width + RANDOM
 
     @cached_property
@@ -307,8 +307,7 @@ def parameters(
     Args:
         length: d, the number of values.
         bound: B, the greatest norm that can be proven; the honest bound is the same integer.
-        blocks: R; by default what makes the proof short.
-        edition: Of the proofs.
+        blocks: R; by default the number that makes the proof short.
 
     Raises:
         ProofError: No parameters exclude that a norm wraps modulo q.
@@ -354,7 +353,7 @@ def size_estimate(params: Params) -> int:
 
 
 def _entropy_bits(variance: Fraction) -> float:
-    """About what a Golomb-Rice code takes for an entry: sign, remainder and quotient."""
+    """The approximate bits of one entry in a Golomb-Rice code: sign, remainder and quotient."""
     return math.log2(variance) / 2 + 2.37
 
 

@@ -1,8 +1,8 @@
-"""The random projections R', and the linear forms that stand for them in an equation over R_q.
+"""The random projections R', and the linear forms that represent them in an equation over R_q.
 
-R' is a matrix of 256 rows with entries -1, 0, 0, 1, alike for all blocks: the difference of two bit
-planes. It is never held whole. It is expanded chunk by chunk, as float32, because products of small
-integers are exact in single precision below 2^24 and quick.
+R' is a matrix of 256 rows with entries -1, 0, 0, 1, the same for all blocks: the difference of two
+bit planes. It is never stored whole. It is expanded chunk by chunk, as float32, because products of
+small integers are exact in single precision below 2^24 and quick.
 
 Source: docs/norm-proof.md.
 """

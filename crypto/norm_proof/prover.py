@@ -53,7 +53,7 @@ NO_MASK: Final = bytes(DIGEST_SIZE)
 """mh where no encrypted mask goes with a proof."""
 
 ATTEMPTS_MAX: Final = 2000
-"""At one step: an honest prover needs so many with probability below 2^-800."""
+"""The limit per step; an honest prover reaches it with probability below 2^-800."""
 
 
 def prove(
@@ -68,8 +68,7 @@ def prove(
     """Prove that a committed vector is within the bounds of its parameters.
 
     Args:
-        opening: What `commit` returned.
-        context: What the proof is bound to.
+        opening: The result of `commit`.
         randomness: 32 fresh secret bytes. Everything secret is drawn from them and the context;
             the same bytes with another ``encrypt_mask`` for the same context reveal the vector.
         around: Prove the norm of the difference to this public vector.
@@ -257,7 +256,7 @@ class Opened:
     z: Ints = field(repr=False)
     """y + sum_i c_i x_i, int64[columns, 256]."""
     tau_4: Digest
-    """What the challenges follow from."""
+    """The seed of the challenges."""
 
 
 def open_masked(

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from ..errors import ProofError
 
 Ints: TypeAlias = NDArray[np.int64]
-"""Integers, residues or small ones; the docstring beside says which and of what shape."""
+"""Integers, residues or small ones; each docstring gives the kind and the shape."""
 
 Integer = TypeVar("Integer", np.int64, np.uint64)
 
@@ -84,7 +84,7 @@ def is_ints(found: object, shape: tuple[int, ...]) -> bool:
 
 
 def described(found: object) -> str:
-    """Return what there is in the place of an array, without its entries."""
+    """Describe a value that should be an array, without its entries."""
     if isinstance(found, np.ndarray):
         return f"{found.dtype}{list(found.shape)}"
     return type(found).__name__

@@ -1,4 +1,4 @@
-"""The response check (level 2): do the ciphertexts of a hospital hold what it committed to?
+"""The response check (level 2): do the ciphertexts of a hospital contain its committed values?
 
 The proof shows z = y + sum_i c_i x_i. The key holder decrypts the same combination of the
 ciphertexts, Enc(y) + sum_i c_i Enc(x_i), and compares: a difference convicts the hospital, and the
@@ -23,7 +23,7 @@ def response_challenges(params: Params, proof: bytes) -> Ints:
     """Return the coefficients c_i of the combination, int64[R, 256], each -1, 0 or 1.
 
     Raises:
-        ProofError: The bytes are no proof.
+        ProofError: The bytes are not a proof.
     """
     return joint_challenges("c", decode_proof(params, proof).tau_4, params.blocks)
 
@@ -39,14 +39,13 @@ def check_response(
     """Check a decrypted combination against the response in a proof that was verified before.
 
     Args:
-        params: Of the proof.
         proof: The proof, as it was sent.
         mask_digest: The digest of the encrypted mask that was combined.
         decrypted: y + sum_i c_i x_i on the payload, int64[m + 16, 256], nearest to zero.
         around: The centre of the proof: the payload holds g, the response is about g - v.
 
     Raises:
-        ProofError: They differ: the ciphertexts do not hold what the commitments do.
+        ProofError: They differ: the ciphertexts do not contain the committed values.
     """
     check_centre(params, around)
     decoded = decode_proof(params, proof)

@@ -38,10 +38,10 @@ Z_LIMB_BITS: Final = 13
 """A masked response is two balanced limbs of 13 bits: its entries are below 2^28."""
 
 ROUNDING_MAX: Final = 0.125
-"""How far from an integer an inverse transform may come out."""
+"""The largest distance of an inverse transform from an integer."""
 
 INTEGER_MAX: Final = 2.0**51
-"""What an inverse transform may come out as: from 2^53 on, every double is an integer."""
+"""The largest result of an inverse transform; from 2^53 on, every double is an integer."""
 
 _TWIST: Final = np.exp(-2j * np.pi * np.arange(H) / (2 * N))
 

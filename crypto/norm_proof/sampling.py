@@ -1,8 +1,8 @@
 """The prover's randomness: a stream derived from secret bytes, and distributions over it.
 
 The stream is SHAKE-256 in counter mode, so a prover is a function of its arguments. Gaussians are
-rounded Box-Muller samples: neither constant in time nor exact beyond double precision, which is
-stated among what is not claimed. Soundness does not depend on this module.
+rounded Box-Muller samples: neither constant in time nor exact beyond double precision, which the
+documented limits state. Soundness does not depend on this module.
 
 Source: docs/norm-proof.md.
 """
@@ -38,7 +38,7 @@ def unit(stream: Stream) -> float:
 
 
 def below(stream: Stream, limit: int) -> int:
-    """Return an integer of [0, limit), uniform but for 2^-64."""
+    """Return an integer of [0, limit), uniform up to a distance of 2^-64."""
     return int.from_bytes(stream.take((limit.bit_length() + 15) // 8 + 8), "little") % limit
 
 
@@ -106,12 +106,12 @@ def four_squares(stream: Stream, total: int) -> tuple[int, int, int, int]:
 
 
 def accepted(stream: Stream, z: Ints, shift: Ints, sigma2: float, gamma: float) -> bool:
-    """Decide whether a response may be shown: then it says nothing about the shift in it.
+    """Decide whether a response may be published; it then reveals nothing about its shift.
 
     Args:
-        stream: Where the coin comes from.
+        stream: The source of randomness.
         z: int64[...], the response.
-        shift: int64[...], what was added to the mask; its norm is at most sigma / gamma.
+        shift: int64[...], the value added to the mask; its norm is at most sigma / gamma.
         sigma2: The squared standard deviation of the mask.
         gamma: Standard deviations over the largest shift.
     """

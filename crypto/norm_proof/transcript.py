@@ -21,7 +21,7 @@ from .residues import Ints
 def h_0(
     matrices: Matrices, around: Centre | None, context: Context, within: Sequence[HalfSpace] = ()
 ) -> Digest:
-    """Return the digest of what is public before anybody proves: the statement and its context.
+    """Return the digest of the public inputs: the statement and its context.
 
     Raises:
         ProofError: The context cannot be encoded, or the statement does not fit the parameters.
@@ -42,29 +42,29 @@ def h_1(h0: Digest, commitment: Ints, t_a: Ints, edition: Edition = LATEST) -> D
 
 
 def tau_1(h1: Digest, t_0: Ints, t_b1: Ints, edition: Edition = LATEST) -> Digest:
-    """Return what R' is expanded from."""
+    """Return the seed of R'."""
     return hashed("r1", h1, t_0, t_b1, edition=edition)
 
 
 def tau_2(tau1: Digest, z_3: Ints, edition: Edition = LATEST) -> Digest:
-    """Return what rho, theta and mu are drawn from."""
+    """Return the seed of rho, theta and mu."""
     return hashed("r2", tau1, z_3, edition=edition)
 
 
 def tau_3(tau2: Digest, h: Ints, edition: Edition = LATEST) -> Digest:
-    """Return what nu is drawn from."""
+    """Return the seed of nu."""
     return hashed("r3", tau2, h, edition=edition)
 
 
 def tau_4(
     tau3: Digest, t_b2: Ints, w: Ints, mask_digest: bytes, edition: Edition = LATEST
 ) -> Digest:
-    """Return what c_1..c_R are drawn from."""
+    """Return the seed of c_1..c_R."""
     return hashed("r4", tau3, t_b2, w, mask_digest, edition=edition)
 
 
 def tau_5(
     tau4: bytes, z: Ints, w_0: Ints, f_1: Ints, f_2: Ints, edition: Edition = LATEST
 ) -> Digest:
-    """Return what c_0 is drawn from."""
+    """Return the seed of c_0."""
     return hashed("r5", tau4, z, w_0, f_1, f_2, edition=edition)

@@ -49,15 +49,15 @@ def verify(
     """Check that a committed vector is within the bounds.
 
     Args:
-        params: Of the proof, as the verifier knows them.
+        params: The verifier's own parameters.
         commitment: The commitment, as it was sent.
         proof: The proof, as it was sent.
-        context: What the proof must be bound to, as the verifier knows it.
+        context: The verifier's own context, which the proof must be bound to.
         around: The centre, if the norm is that of a difference.
         within: The half-spaces that the vector, less any centre, must be in.
 
     Raises:
-        ProofError: It is not shown to be.
+        ProofError: The proof is invalid.
     """
     residues = decode_commitment(params, commitment)
     decoded = decode_proof(params, proof)
@@ -79,7 +79,6 @@ def check_proof(
         matrices: The public ones.
         commitment: t_i, residues int64[R, kappa, 256].
         proof: The proof, decoded.
-        context: What the proof must be bound to.
         around: The centre.
         within: The half-spaces.
 

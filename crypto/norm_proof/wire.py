@@ -114,7 +114,7 @@ def decode_commitment(params: Params, data: bytes) -> Ints:
     """Return the commitments int64[R, kappa, 256] in their bytes.
 
     Raises:
-        ProofError: The bytes are no commitment of these parameters.
+        ProofError: The bytes are not a commitment of these parameters.
     """
     _check_bytes("commitment", data)
     magic = params.edition.commitment_magic
@@ -142,7 +142,7 @@ def decode_proof(params: Params, data: bytes) -> Proof:
     """Return the proof in its bytes; its equations are not checked here, its norms are.
 
     Raises:
-        ProofError: The bytes are no canonical encoding of a proof of these parameters.
+        ProofError: The bytes are not a canonical encoding of a proof of these parameters.
     """
     _check_bytes("proof", data)
     if len(data) > proof_size_max(params):

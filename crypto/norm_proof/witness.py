@@ -1,6 +1,6 @@
 """The witness of a proof: an opening, moved by the centre, with slack that makes the norm exact.
 
-Four integers per layer fill its squared norm up to B^2 (Lagrange), so that what is proven is an
+Four integers per layer fill its squared norm up to B^2 (Lagrange), so that the statement is an
 equation. They have a commitment t_a of their own under another matrix: sums of commitments to
 values never open anything about slack.
 
@@ -25,7 +25,7 @@ from .sampling import Stream, commitment_randomness, four_squares
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Witness:
-    """What a prover knows. Secret but for t_a."""
+    """The prover's witness. Everything except t_a is secret."""
 
     blocks: Ints = field(repr=False)
     """x_i = (g_i | r'_i | r''_i | a | its randomness), int64[R, columns, 256]."""
@@ -82,7 +82,7 @@ def fill(
         payload: int64[R, m + 16, 256].
         around: The centre.
         slack: Four integers for each layer, then for each inequality.
-        stream: Where the randomness of their commitment comes from.
+        stream: The randomness of their commitment.
         within: The inequalities.
     """
     params = matrices.params

@@ -27,9 +27,9 @@ class Chain:
     replicas: Sequence[ReplicaAudit]
     """In the order in which they were read."""
     speaking: Sequence[ReplicaAudit]
-    """Those whose last block a quorum has signed."""
+    """Those whose last block is certified by a quorum."""
     reference: ReplicaAudit
-    """The one that the others are held against: of those that speak, the longest."""
+    """The replica that the others are compared with: the longest certified one."""
 
     @property
     def genesis(self) -> Block:
@@ -38,19 +38,19 @@ class Chain:
 
     @property
     def founded(self) -> Genesis:
-        """What the genesis says."""
+        """The content of the genesis."""
         return self.reference.keys.founded
 
     @property
     def members(self) -> frozenset[NodeId]:
-        """Who is or was a member."""
+        """Current and former members."""
         return frozenset(node for each in self.reference.keys.history for node in each.nodes)
 
     def histories(self, slot: int) -> Iterator[Sequence[Membership]]:
-        """Yield who decided up to a slot, once for each answer.
+        """Yield each distinct membership history up to a slot.
 
-        A replica that ends before the slot does not know whose keys were changed since. Where all
-        do, those that go farthest are asked.
+        A replica that ends before the slot does not know later key changes. If all replicas end
+        earlier, the longest ones are used.
         """
         reach = min(slot, self.reference.block_count)
         known: list[Sequence[Membership]] = []
@@ -63,17 +63,17 @@ class Chain:
 
 @dataclass(frozen=True, slots=True)
 class ConvictionScope:
-    """Whom a chain may convict."""
+    """The hospitals that each chain may convict."""
 
     begun: Mapping[str, Digest]
     """The genesis of each replica of the run, by the name of its folder."""
     anchored: Digest | None = None
     """The genesis that an anchor names: no other chain counts."""
     withheld: set[NodeId] = field(default_factory=set)
-    """Who would be convicted, or cleared, if an anchor named the chain."""
+    """The hospitals that would be convicted, or cleared, if an anchor named the chain."""
 
     def convicts(self, chain_id: Digest, node: NodeId) -> bool:
-        """Whether a chain may convict a hospital; that only an anchor is missing is kept."""
+        """Whether a chain may convict a hospital; records the case if only an anchor is missing."""
         if self.anchored is not None:
             return chain_id == self.anchored
         # A hospital without a replica may belong to any chain of the run.
@@ -89,15 +89,15 @@ class Chains:
     """The chains of an audit."""
 
     found: Mapping[Digest, Chain]
-    """By genesis."""
+    """The chains, by genesis."""
     law: ConvictionScope
-    """Whom each of them may convict."""
+    """The hospitals that each of them may convict."""
 
     @property
     def main(self) -> Chain | None:
-        """The chain that a reader is shown: the anchor's, or the one that most members begin with.
+        """The chain to show: that of the anchor, or else the one with the most members.
 
-        Nobody is convicted by this choice.
+        This choice convicts no hospital.
         """
         if self.law.anchored is not None:
             return self.found.get(self.law.anchored)
@@ -109,7 +109,7 @@ class Chains:
 
     @property
     def counting(self) -> Sequence[Chain]:
-        """The chains that may convict anybody."""
+        """The chains that may convict a hospital."""
         anchored = self.law.anchored
         return [each for each in self.found.values() if anchored in (None, each.chain_id)]
 
@@ -119,7 +119,7 @@ def chains_of(
     copies: Sequence[ReplicaAudit] = (),
     anchored: Digest | None = None,
 ) -> Chains:
-    """Put replicas together by their genesis.
+    """Group replicas by their genesis.
 
     Args:
         ours: The replicas of the run, read to their ends.

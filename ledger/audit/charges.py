@@ -10,21 +10,21 @@ from .finding import EvidenceSource, Finding, RecordedFault
 
 @dataclass(frozen=True, slots=True)
 class FindingGroup:
-    """Findings that say the same of several places."""
+    """Equal findings at several places."""
 
     first: Finding
     """The first of them."""
     count: int
-    """How many there are."""
+    """Their number."""
     replicas: tuple[str, ...]
-    """The replicas in which they are, sorted."""
+    """The replicas that contain them, sorted."""
     heights: tuple[int, ...]
-    """The least and the greatest height, where there is any."""
+    """The lowest and the highest height, if any."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProvenFault:
-    """What a hospital is convicted of."""
+    """A rule that a hospital is proven to have broken."""
 
     node: NodeId
     """The hospital."""
@@ -33,17 +33,17 @@ class ProvenFault:
     heights: tuple[int, ...]
     """The first and the last height at which it did."""
     evidence: str | None
-    """Name of what proves it by signatures alone, in `AuditReport.evidence`."""
+    """The key of its self-contained evidence in `AuditReport.evidence`."""
     recorded: str | None = None
-    """The file with the same in the run, where the run brings evidence along."""
+    """The file of that evidence in the run, if the run contains one."""
     proof: EvidenceSource | None = None
-    """What was seen of that."""
+    """The source of that evidence."""
     judged_by: str | None = None
-    """The replica whose chain says whose keys are whose."""
+    """The replica whose chain assigns keys to hospitals."""
 
 
 def grouped(findings: Iterable[Finding]) -> list[FindingGroup]:
-    """Put findings of one rule together: those that convict the same, or are in one replica."""
+    """Group the findings of one rule that have the same culprits, or are in one replica."""
     groups: dict[tuple[str, object], list[Finding]] = {}
     for each in findings:
         groups.setdefault((each.code, each.culprits or each.node), []).append(each)
@@ -59,7 +59,7 @@ def grouped(findings: Iterable[Finding]) -> list[FindingGroup]:
 
 
 def charges(findings: Iterable[Finding], recorded: Sequence[RecordedFault]) -> list[ProvenFault]:
-    """Whom findings and records of the chain convict, sorted by name; each rule once."""
+    """The faults that findings and blocks prove, sorted by hospital; each rule once."""
     broken: dict[tuple[NodeId, str], list[Finding]] = {}
     for finding in findings:
         for culprit in finding.culprits:

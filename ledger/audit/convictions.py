@@ -30,30 +30,30 @@ _WITHHELD = (
 
 @dataclass(frozen=True, slots=True)
 class Convictions:
-    """Whom an audit convicts, and how the replicas part."""
+    """The convictions of an audit, and the divergence of its replicas."""
 
     findings: Sequence[Finding]
     """Other chains, forks and contradictions."""
     recorded: tuple[RecordedFault, ...]
-    """Whom evidence convicts that the run brings along, once for each rule."""
+    """The hospitals that the run's own evidence convicts, once for each rule."""
     evidence: Mapping[str, Evidence]
-    """What proves findings by signatures alone, by the names that they give it."""
+    """The self-contained evidence of findings, by the names that they use."""
     forked: bool
-    """Whether any replicas part."""
+    """Whether any replicas diverge."""
     doubts: Sequence[str]
-    """What was not looked at, in sentences."""
+    """The parts that were not checked, in sentences."""
     notes: Sequence[str]
-    """What else is left open, in sentences."""
+    """Other open points, in sentences."""
 
     @property
     def names(self) -> frozenset[str]:
-        """Who is convicted."""
+        """The convicted hospitals."""
         by_findings = {name for each in self.findings for name in each.culprits}
         return frozenset(by_findings | {each.node for each in self.recorded})
 
 
 def convictions_of(subject: AuditTarget, seen: ReplicaScan, level: Level) -> Convictions:
-    """Put together whom the replicas of a run and its evidence convict."""
+    """Collect the convictions from the replicas of a run and from its evidence."""
     chains, kept = seen.chains, KeptEvidence(subject.root)
     apart = list(compare_chains(chains))
     forks = [_limited(fork, chains) for each in chains.counting for fork in compare_replicas(each)]
@@ -83,7 +83,7 @@ def convictions_of(subject: AuditTarget, seen: ReplicaScan, level: Level) -> Con
 
 
 def _limited(fork: Fork, chains: Chains) -> Fork:
-    """A fork that names nobody whom its chain may not convict."""
+    """The fork without the culprits that its chain may not convict."""
     culprits = tuple(
         each for each in fork.finding.culprits if chains.law.convicts(fork.chain_id, NodeId(each))
     )
@@ -93,7 +93,7 @@ def _limited(fork: Fork, chains: Chains) -> Fork:
 def _unsaid(
     found: Contradictions, chains: Chains, known: frozenset[str] | set[str]
 ) -> tuple[list[Finding], dict[str, Evidence]]:
-    """The contradictions of those whom neither a fork nor a record convicts, and their evidence."""
+    """The contradictions, with evidence, of hospitals that no fork or block convicts."""
     findings: list[Finding] = []
     evidence: dict[str, Evidence] = {}
     for (chain_id, node), contradictions in found.found.items():

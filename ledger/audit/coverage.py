@@ -61,7 +61,7 @@ _KINDS: Mapping[str, Callable[[Coverage], int | None]] = {
 
 
 def missing_replicas(chains: Chains, folders: Iterable[str]) -> tuple[NodeId, ...]:
-    """Who is or was a member and has no folder of its name, sorted; no twin stands in for one."""
+    """Current and former members without a folder, sorted; a twin's folder does not count."""
     members = {node for each in chains.counting for node in each.members}
     return tuple(sorted(members - {*folders}, key=natural))
 
@@ -69,7 +69,7 @@ def missing_replicas(chains: Chains, folders: Iterable[str]) -> tuple[NodeId, ..
 def cover(
     replica: ReplicaAudit, level: Level, anchor: Anchor | None, policy: Policy | None
 ) -> Coverage:
-    """Who vouches for how many records of a replica; what contradicts them is a finding."""
+    """The number of a replica's blocks that each source covers; a contradiction is a finding."""
     if level < Level.L1:
         return Coverage()
     signed = 0 if replica.latest is None else replica.latest.note.checkpoint.size
@@ -90,13 +90,13 @@ def gaps(
     without_files: bool,
     locked: bool = False,
 ) -> Iterator[str]:
-    """What an audit was asked for and did not see, in sentences.
+    """The requested checks that could not be made, in sentences.
 
     Args:
-        reports: The replicas that are there.
-        missing: The nodes whose replicas are not.
-        without_files: Whether the files that the chain names were asked for and are not there.
-        locked: Whether they are there, and sealed.
+        reports: The replicas that are present.
+        missing: The nodes whose replicas are missing.
+        without_files: Whether the files that the chain names were requested and are missing.
+        locked: Whether they are present but encrypted.
     """
     if without_files:
         yield _LOCKED if locked else _NO_FILES
@@ -118,10 +118,10 @@ def gaps(
 
 
 def _copies(reports: Sequence[ReplicaReport]) -> Iterator[str]:
-    """Replicas with the bytes of another and no head of their own.
+    """Replicas that are byte-identical to another and have no checkpoint of their own.
 
-    Two hospitals may hold the same bytes, where both heard the same votes or one caught up from the
-    other. Then each has signed its own log.
+    Two hospitals may have the same bytes if both received the same votes, or one caught up from the
+    other. Each has then signed its own log.
     """
     holders: dict[str, list[ReplicaReport]] = {}
     for report in reports:
@@ -138,7 +138,7 @@ def _copies(reports: Sequence[ReplicaReport]) -> Iterator[str]:
 
 
 def not_ruled_out(subject: AuditTarget, seen: ReplicaScan, options: AuditOptions) -> Iterator[str]:
-    """What these checks cannot see, in sentences."""
+    """The limits of these checks, in sentences."""
     founded = [each.founded for each in seen.chains.counting]
     if any(each.keys == KEYS_FROM_SEED for each in founded):
         yield _SEED_KEYS

@@ -22,21 +22,21 @@ class Level(IntEnum):
     L3 = 3
     """Artefacts: model files, their tensors and sizes."""
     L4 = 4
-    """Re-validation: every verdict is judged again on the stored candidates."""
+    """Re-validation: every verdict is recomputed on the stored candidates."""
     L5 = 5
-    """Replay: the run is run again and compared block by block."""
+    """Replay: the run is repeated and compared block by block."""
 
 
 class Judgement(StrEnum):
     """The outcome of an audit, from best to worst."""
 
     VALID = "VALID"
-    """Every check passed, on all that was asked for, and every replica ends with an end record."""
+    """Every requested check passed, and every replica ends with an end block."""
     INCOMPLETE = "INCOMPLETE"
-    """Nothing is wrong, and something is not there: a replica, its end record, or what vouches for
-    its records."""
+    """No rule is broken, but something is missing: a replica, its end block, or a checkpoint that
+    covers its blocks."""
     VALID_PREFIX = "VALID_PREFIX"
-    """As `INCOMPLETE`, and the last record of a replica is torn: a crash, or a cut."""
+    """As `INCOMPLETE`, and a replica ends in a torn write, from a crash or a truncation."""
     INVALID = "INVALID"
     """At least one finding."""
 
@@ -59,23 +59,23 @@ class Finding:
     level: str
     """The level that saw it: L0 framing, L1 chain, L2 authority, L3 artefacts, LA replicas."""
     node: str | None
-    """The replica, by the name of its folder; None for what all replicas share."""
+    """The replica, by the name of its folder; None for shared files."""
     height: int | None
-    """Height of the block, where there is one."""
+    """Height of the block, if there is one."""
     file: str
     """The file, relative to the run."""
     offset: int | None
-    """Byte offset in the file, where it is known."""
+    """Byte offset in the file, if it is known."""
     expected: str
-    """What the rule asks for."""
+    """The expected value."""
     found: str
-    """What stood there."""
+    """The value that was found."""
     culprits: tuple[str, ...] = ()
     """Nodes that the finding convicts by their own signatures."""
     evidence: str | None = None
-    """Name of what proves it without the run, in `AuditReport.evidence`."""
+    """The key of its self-contained evidence in `AuditReport.evidence`."""
     judged_by: str | None = None
-    """The replica whose chain says whose keys are whose, where anybody is convicted."""
+    """The replica whose chain assigns keys to hospitals, if there are culprits."""
 
     def __str__(self) -> str:
         place = self.file if self.offset is None else f"{self.file} at byte {self.offset}"
@@ -89,7 +89,7 @@ class Finding:
 
 @dataclass(slots=True)
 class Counters:
-    """How much was checked."""
+    """The counts of checked items."""
 
     records: int = 0
     """Records read."""
@@ -98,31 +98,31 @@ class Counters:
     signatures: int = 0
     """Signatures verified."""
     verified: int = 0
-    """Distinct signatures verified: replicas hold many in common."""
+    """Distinct signatures verified: replicas share many."""
     cosignatures: int = 0
     """Signatures of checkpoints verified."""
     blobs: int = 0
     """Blob files whose content was compared with their name."""
     proofs: int = 0
-    """Distinct proofs of norms verified."""
+    """Distinct norm proofs verified."""
 
 
 @dataclass(frozen=True, slots=True)
 class Coverage:
-    """How many records of a replica, from the first on, something vouches for.
+    """The number of a replica's blocks, from the first on, that each source covers.
 
-    None where it was not asked: a level that reads no checkpoints, no anchor, no policy.
+    None if the source was not used: a level that reads no checkpoints, no anchor, no policy.
     """
 
     checkpoint: int | None = None
-    """Up to the newest head that its owner signed."""
+    """Up to the newest checkpoint that its owner signed."""
     anchor: int | None = None
-    """Up to what the anchor knows."""
+    """Up to the size in the anchor."""
     policy: int | None = None
-    """Up to the newest head, if its witnesses satisfy the policy."""
+    """Up to the newest checkpoint, if its witnesses satisfy the policy."""
 
     def reaches(self, size: int) -> bool:
-        """Whether everything that was asked vouches for so many records."""
+        """Whether every source that was used covers this many blocks."""
         asked = (self.checkpoint, self.anchor, self.policy)
         return all(each is None or each >= size for each in asked)
 
@@ -134,9 +134,9 @@ class ReplicaReport:
     node: str
     """Name of its folder."""
     judgement: Judgement
-    """Its own judgement."""
+    """Its own result."""
     height: int | None
-    """Height of the last sound block; None when there is none."""
+    """Height of the last valid block; None when there is none."""
     chain_head: str | None
     """Core hash of that block, in hexadecimal."""
     size: int
@@ -144,42 +144,42 @@ class ReplicaReport:
     root: str
     """RFC 9162 root of the log over their exact bytes, in hexadecimal."""
     covered: Coverage
-    """Who vouches for how many of them."""
+    """The number of them that each source covers."""
 
 
 class EvidenceSource(StrEnum):
-    """What an audit has seen of evidence that it did not find itself."""
+    """The source of evidence that the audit did not find itself."""
 
     RECORD = "record"
-    """A record of the chain, and the file that shows what it says."""
+    """A block of the chain, together with its evidence file."""
     WORD = "word"
-    """The record alone: its file is not there, or damaged. A quorum has signed it, which the
-    convicted itself trusts."""
+    """The block alone; its file is missing or damaged. It is signed by a quorum that the culprit
+    itself trusts."""
     FILE = "file"
-    """A file that the hospitals kept, and no record."""
+    """A file that the hospitals kept, without a block."""
 
 
 @dataclass(frozen=True, slots=True)
 class RecordedFault:
-    """A hospital that evidence convicts which the run brings along."""
+    """A hospital that the run's own evidence convicts."""
 
     node: NodeId
     """The hospital."""
     code: str
-    """Of what."""
+    """The broken rule."""
     height: int
-    """Height of the record; of a kept file, the slot that it is about."""
+    """Height of the block; for a kept file, its slot."""
     file: str
-    """The file of evidence, relative to the run."""
+    """The evidence file, relative to the run."""
     judged_by: str = ""
-    """The replica whose chain says whose keys are whose."""
+    """The replica whose chain assigns keys to hospitals."""
     proof: EvidenceSource = EvidenceSource.RECORD
-    """What shows it."""
+    """The source of the evidence."""
 
 
 @dataclass(frozen=True, slots=True)
 class ConsentCount:
-    """What the hospitals' own folders show of their newest commitments to training records."""
+    """The result of opening the hospitals' newest commitments to their training records."""
 
     withdrawn: int
     """Withdrawn patients in the commitments that were opened."""
@@ -194,32 +194,33 @@ class AuditReport:
     """The result of an audit."""
 
     level: Level
-    """How far it went."""
+    """The level that was audited."""
     judgement: Judgement
     """The worst of all replicas."""
     findings: tuple[Finding, ...]
-    """What is wrong, in the order found."""
+    """The findings, in the order found."""
     replicas: tuple[ReplicaReport, ...]
     """One entry per replica."""
     missing: tuple[NodeId, ...] = ()
-    """Nodes of the genesis of whom there is no replica."""
+    """Nodes of the genesis without a replica."""
     counters: Counters = field(default_factory=Counters)
-    """How much was checked."""
+    """The counts of checked items."""
     not_ruled_out: tuple[str, ...] = ()
-    """What the checks made cannot see, and why."""
+    """The limits of the checks that were made, with reasons."""
     evidence: Mapping[str, Evidence] = field(default_factory=dict)
-    """What proves findings by signatures alone, by name."""
+    """The self-contained evidence of findings, by name."""
     recorded: tuple[RecordedFault, ...] = ()
-    """Whom the chain itself convicts: no finding, for the coalition has dealt with it."""
-    passed_over: tuple[str, ...] = ()
-    """Files in the folders of the ledger that are no part of it, relative to the run: nobody read
+    """Faults recorded on the chain; they are not findings, because the coalition has dealt with
     them."""
+    passed_over: tuple[str, ...] = ()
+    """Foreign files in the ledger's folders, relative to the run; they were not read."""
     norm: NormRule | None = field(default=None, kw_only=True)
-    """What the proofs are about; None without proofs, or if the replicas disagree on it."""
+    """The statement that the proofs prove; None without proofs, or if the replicas disagree on it.
+    """
     consent: ConsentCount | None = field(default=None, kw_only=True)
-    """None unless data are kept in blocks, and a hospital's own folder is there."""
+    """None unless data are kept in blocks, and a hospital's own folder is present."""
     replayed: Mapping[str, int] | None = None
-    """How much was judged again and replayed, at the levels that do."""
+    """The counts of repeated validations and replayed blocks, at levels L4 and L5."""
 
     @property
     def exit_status(self) -> int:

@@ -19,26 +19,26 @@ from .finding import EvidenceSource, RecordedFault
 from .recorded import FaultOnChain
 
 EVIDENCE_FOLDER: Final = "evidence"
-"""Holds files that `tclearn evidence` judges."""
+"""The folder of files that `tclearn evidence` verifies."""
 EVIDENCE_FILES_MAX: Final = 1000
-"""Files of evidence that are judged, in the order of their names; other files do not count."""
+"""The most evidence files that are verified, in the order of their names; others do not count."""
 EVIDENCE_BYTES_MAX: Final = 1024 * 1024 * 1024
-"""Bytes of all files that are read."""
+"""The most bytes of all files that are read."""
 
 
 @dataclass(slots=True)
 class KeptEvidence:
-    """The files of a run, and what became of them."""
+    """The evidence files of a run, and the results of verifying them."""
 
     run: Path
     """The run."""
     unread: int = 0
-    """Files that were not looked at: too many, too large, or not to be read."""
+    """Files that were not checked: too many, too large, or unreadable."""
     empty: int = 0
-    """Files that prove nothing by any chain here."""
+    """Files that prove nothing on any chain of the run."""
 
     def judge(self, chains: Chains) -> Iterator[FaultOnChain]:
-        """Yield whom the files convict."""
+        """Yield the faults that the files prove."""
         judged = size = 0
         for path in self._paths():
             try:
@@ -60,7 +60,7 @@ class KeptEvidence:
 
     @property
     def doubts(self) -> Iterator[str]:
-        """What was not looked at, in sentences."""
+        """The files that were not checked, in sentences."""
         if self.unread:
             files = "1 file" if self.unread == 1 else f"{self.unread} files"
             yield (
@@ -70,7 +70,7 @@ class KeptEvidence:
 
     @property
     def notes(self) -> Iterator[str]:
-        """What was passed over, in sentences."""
+        """The files that were ignored, in sentences."""
         if self.empty:
             files = "1 file proves" if self.empty == 1 else f"{self.empty} files prove"
             yield f"{files} nothing in {EVIDENCE_FOLDER}/."
@@ -84,12 +84,12 @@ class KeptEvidence:
 
 
 def _by_name(path: Path) -> tuple[bool, str]:
-    """Files as a run names them first: a copy that something made has another name."""
+    """Sort files with a run's own names first; a stray copy has another name."""
     return re.fullmatch(r"[a-z0-9-]+", path.stem) is None, path.stem
 
 
 def _rulings(evidence: Evidence, file: str, chains: Chains) -> Sequence[FaultOnChain] | None:
-    """Whom a file convicts by the chain that it is about; None where it proves nothing."""
+    """The convictions by a file on its own chain; None if it proves nothing."""
     chain = chains.found.get(chain_of(evidence))
     if chain is None:
         return None

@@ -23,34 +23,33 @@ from ..transparency.proofs import LogProofFile, verify_proof
 
 @dataclass(frozen=True, slots=True)
 class ProvenRecord:
-    """What was shown of a record."""
+    """A block whose inclusion was verified."""
 
     block: Block
     """The record."""
     core_hash: Digest
     """Its core hash."""
     owner: NodeId
-    """In whose log it stands."""
+    """The owner of the log that contains it."""
     checkpoint: Checkpoint
-    """The head of that log, which is cosigned."""
+    """The cosigned checkpoint of that log."""
     signature_count: int
-    """Signatures of its own, all of which verify."""
+    """The number of its own signatures, all of which verify."""
 
 
 def check_record(
     payload: bytes, proof: LogProofFile, trusted: ChainState, policy: Policy
 ) -> ProvenRecord:
-    """Check that a record stands in a log, and that those who sealed it could.
+    """Check that a block is in a log, and that its signers were authorised.
 
     Args:
         payload: The record as it is stored, without its header.
-        proof: That it stands there.
-        trusted: The chain, at least after its genesis: who its members were, and when.
-        policy: Whose signatures of the checkpoint are enough.
+        trusted: The chain, at least after its genesis, which gives the members of each slot.
+        policy: The signatures that the checkpoint needs.
 
     Raises:
-        CheckpointError: It is not in the log, or too few say so.
-        Violation: It is no record of the chain, or its seal does not hold.
+        CheckpointError: It is not in the log, or the checkpoint has too few signatures.
+        Violation: It is not a block of the chain, or its commit certificate is invalid.
     """
     block, value = decode_block(payload)
     checkpoint, height = proof.note.checkpoint, block.core.height

@@ -14,13 +14,13 @@ from ..storage.segments import contents
 def misplaced_segments(
     directory: Path, size: int, state: ChainState | None
 ) -> Iterator[tuple[Path, Violation]]:
-    """Yield the files that begin with the record that would come next, and what is wrong with them.
+    """Yield the files that begin with the next expected record, each with its violation.
 
-    A copy of a segment that is in its place begins with an earlier record.
+    A copy of a correctly named segment begins with an earlier record.
 
     Args:
         directory: The ledger directory.
-        size: How many records it has.
+        size: Its number of records.
         state: The chain after the last of them; None before the first.
     """
     for path in contents(directory).others:
@@ -33,7 +33,7 @@ def misplaced_segments(
 
 
 def _first_core(path: Path) -> Core | None:
-    """What a file begins with, if that is a record."""
+    """The core of a file's first record, if it begins with one."""
     with suppress(StoreError, Violation):
         for record in read_frames(path):
             return (

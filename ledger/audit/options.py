@@ -20,24 +20,24 @@ class Resume:
     root: Digest
     """Root of the log over them."""
     source: str
-    """The report that says so."""
+    """The report of that audit."""
 
 
 @dataclass(frozen=True, slots=True)
 class AuditOptions:
-    """How an audit is done; the default needs nothing but the run."""
+    """The options of an audit; the default needs only the run."""
 
     level: Level = Level.L3
-    """How far to go; levels above L3 are the scenarios' to run."""
+    """The level to audit; `scenarios` runs the levels above L3."""
     thread_count: int = 1
     """Threads that verify signatures."""
     copies: tuple[Path, ...] = ()
     """Ledger directories kept elsewhere, compared with those of the run."""
     anchor: Anchor | None = None
-    """What was seen of the run earlier, and kept elsewhere."""
+    """An earlier state of the run that was kept elsewhere."""
     anchor_source: str = "the anchor"
-    """Where it was kept, for findings."""
+    """Its location, for findings."""
     policy: Policy | None = None
-    """Which witnesses must have cosigned the newest checkpoint of each replica."""
+    """The witnesses that must have cosigned the newest checkpoint of each replica."""
     resume: Mapping[str, Resume] = field(default_factory=dict)
-    """Where earlier audits ended, by the name of the replica."""
+    """The end of an earlier audit, by the name of the replica."""

@@ -14,26 +14,26 @@ from ..errors import Violation
 
 @dataclass(frozen=True, slots=True)
 class KnownRoot:
-    """A root that somebody kept."""
+    """A root that was recorded earlier."""
 
     size: int
     """Records in the log at that time."""
     root: Digest
     """RFC 9162 root over their exact bytes."""
     source: str
-    """Where it was kept: a file, relative to the run where it is part of it."""
+    """The file that recorded it, relative to the run if it is part of it."""
     level: str = "LA"
-    """The audit level that knows of it: L1 for the replica's own checkpoints."""
+    """The audit level that uses it: L1 for the replica's own checkpoints."""
 
 
 class KnownRoots:
-    """Compares a growing log with its pins."""
+    """Compares a growing log with its known roots."""
 
     def __init__(self, pins: Iterable[KnownRoot]) -> None:
         self._ahead = sorted(pins, key=lambda pin: pin.size, reverse=True)
 
     def compare(self, tree: MerkleTree) -> list[tuple[KnownRoot, Violation]]:
-        """What is wrong with the log at its present size."""
+        """The violations of the log at its current size."""
         wrong: list[tuple[KnownRoot, Violation]] = []
         root: Digest | None = None
         while self._ahead and self._ahead[-1].size <= tree.size:
@@ -46,7 +46,7 @@ class KnownRoots:
         return wrong
 
     def missing(self, size: int) -> list[tuple[KnownRoot, Violation]]:
-        """What is wrong when the log ends at this size."""
+        """The violations if the log ends at this size."""
         return [
             (
                 pin,

@@ -29,12 +29,12 @@ from ..storage.blobs import BlobStore
 from .finding import Counters
 
 Report = Callable[[str, int, Digest, str, str], None]
-"""Told code, height, name of the file, expected and found."""
+"""Receives code, height, file name, expected and found value."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Place:
-    """What the proof of an update is bound to besides itself."""
+    """The context that the proof of an update is bound to."""
 
     slot: int
     parent: Digest
@@ -43,15 +43,15 @@ class _Place:
 
 
 class ProofAudit:
-    """Checks the files that candidates name beside their models; each only once."""
+    """Checks the files that candidates name in addition to their models; each only once."""
 
     def __init__(self, store: BlobStore, counters: Counters, report: Report) -> None:
-        """Start.
+        """Prepare the check.
 
         Args:
             store: The blobs of the run.
-            counters: Added to.
-            report: Told what is wrong.
+            counters: Incremented as proofs are checked.
+            report: Receives the findings.
         """
         self.named: set[Digest] = set()
         """Files that candidates name."""
@@ -64,7 +64,7 @@ class ProofAudit:
         self._totals: set[ModelCandidate] = set()
 
     def see(self, block: Block, genesis: Block) -> None:
-        """Check what a sound block's candidate names, by the rule of its genesis."""
+        """Check the files that a valid block's candidate names, by the rule of its genesis."""
         founded, candidate = genesis.core.body, block.core.body
         if not isinstance(founded, Genesis) or founded.norm is None:
             return
@@ -92,7 +92,7 @@ class ProofAudit:
             self._check_total(rule, found, total, candidate.short_count, height)
 
     def _check_hidden(self, candidate: CollectionCandidate, height: int) -> None:
-        """Check that the masked sum is there, and the pledge of each author is what it signed."""
+        """Check that the masked sum exists, and that each author signed its pledge."""
         self._content(candidate.masked, height)
         for entry in candidate.updates:
             content = self._content(entry.update, height)

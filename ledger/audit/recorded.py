@@ -22,12 +22,12 @@ from .finding import EvidenceSource, RecordedFault
 from .replica import ReplicaAudit
 
 Report = Callable[[str, int, Digest, str, str], None]
-"""Told code, height, name of the file, expected and found."""
+"""Receives code, height, file name, expected and found value."""
 
 
 @dataclass(slots=True)
 class _Record:
-    """A notice of evidence that a quorum has signed, and what judges it."""
+    """An evidence notice that a quorum has signed, with the data needed to verify it."""
 
     notice: EvidenceNotice
     height: int
@@ -38,37 +38,35 @@ class _Record:
     exhibits: dict[Digest, bool] = field(default_factory=dict)
     """The files that replicas name for it, and whether they must be in this run."""
     convinced: set[NodeId] = field(default_factory=set)
-    """Those of the convicted who trust the quorum."""
+    """The culprits that trust the quorum."""
 
 
 @dataclass(frozen=True, slots=True)
 class FaultOnChain:
-    """Whom a record convicts."""
+    """A fault that a block proves."""
 
     chain_id: Digest
-    """The chain that it stands on."""
+    """The chain that contains the block."""
     recorded: RecordedFault
-    """Who, and where it stands."""
+    """The culprit and the location."""
 
     @property
     def node(self) -> NodeId:
-        """Who is convicted."""
+        """The culprit."""
         return self.recorded.node
 
 
 class EvidenceRecords:
-    """Collects the records of evidence of all replicas, and judges them."""
+    """Collects the evidence blocks of all replicas, and verifies them."""
 
     def __init__(self) -> None:
         self._records: dict[tuple[Digest, Digest], _Record] = {}
 
     def hear(self, replica: ReplicaAudit, block: Block, *, is_copy: bool = False) -> None:
-        """Take in the block that a replica has at the height that is being read.
+        """Add a replica's block at the current height.
 
         Args:
-            replica: The replica.
-            block: The block.
-            is_copy: Whether it was kept elsewhere: its files are there.
+            is_copy: Whether the replica was kept elsewhere, together with its files.
         """
         core, exhibit, keys = block.core, block.seal.exhibit, replica.keys
         if not isinstance(core.body, EvidenceNotice) or exhibit is None or not keys.speaks:
@@ -89,12 +87,12 @@ class EvidenceRecords:
         return frozenset(name for each in exhibits for name, is_ours in each if is_ours)
 
     def judge(self, root: Path, store: BlobStore, report: Report) -> Iterator[FaultOnChain]:
-        """Yield whom the records convict.
+        """Yield the faults that the blocks prove.
 
         Args:
             root: The run; files are named relative to it.
-            store: Where the files of evidence are.
-            report: Told what is wrong with them.
+            store: The store of the evidence files.
+            report: Receives the findings about them.
         """
         for (chain_id, _), record in self._records.items():
             found = _shown(record, store, report)
@@ -111,7 +109,7 @@ class EvidenceRecords:
 def _shown(
     record: _Record, store: BlobStore, report: Report
 ) -> tuple[Digest, EvidenceSource] | None:
-    """The file that shows what a record says; else one that cannot be read, and might have."""
+    """The file that proves a block's claim, or else an unreadable one that might have."""
     shown: Digest | None = None
     gone: Digest | None = None
     for name, is_ours in record.exhibits.items():
@@ -133,4 +131,4 @@ def _shown(
 
 
 def _ignore(*_: object) -> None:
-    """Say nothing of a file that is kept elsewhere."""
+    """Report nothing about a file that is kept elsewhere."""

@@ -29,11 +29,11 @@ class Reference:
     directory: Path
     """Its folder."""
     others: tuple[str, ...]
-    """The folders that begin with another genesis: nothing in a run says which one is right."""
+    """The folders that begin with another genesis: the run does not tell which one is right."""
 
 
 def reference_of(run: Path) -> Reference:
-    """Choose the replica of a run that is shown; the first one where no genesis can be read.
+    """Choose the replica of a run to show; the first one if no genesis can be read.
 
     Raises:
         StoreError: When ``run`` is not a run directory.
@@ -55,10 +55,10 @@ def reference_of(run: Path) -> Reference:
 
 
 def undisputed_replica(run: Path) -> Path:
-    """The reference replica, for a command that acts on it and does not only show it.
+    """The reference replica, for a command that acts on it instead of only showing it.
 
     Raises:
-        StoreError: When ``run`` is not a run directory, or holds several chains.
+        StoreError: When ``run`` is not a run directory, or contains several chains.
     """
     reference = reference_of(run)
     if reference.others:
@@ -81,7 +81,7 @@ def _longest(directories: list[Path]) -> Path:
 
 
 def _genesis(directory: Path) -> Iterator[tuple[Digest, Genesis]]:
-    """Yield what a replica begins with; nothing if that is no genesis."""
+    """Yield the genesis of a replica; nothing if it does not begin with one."""
     with suppress(StoreError, Violation):
         record = next(read_records(directory), None)
         if isinstance(record, StoredRecord):
@@ -90,7 +90,7 @@ def _genesis(directory: Path) -> Iterator[tuple[Digest, Genesis]]:
 
 
 def _record_count(directory: Path) -> int:
-    """Records of a replica, whatever they say; unreadable bytes at its end count as one."""
+    """The number of a replica's records, valid or not; an unreadable tail counts as one."""
     count = 0
     try:
         for record in read_records(directory):
@@ -101,7 +101,7 @@ def _record_count(directory: Path) -> int:
 
 
 def _signed_height(directory: Path) -> int:
-    """Height of the last sound block of a replica; -1 if no quorum has signed it."""
+    """Height of the last valid block of a replica; -1 if no quorum has signed it."""
     with suppress(StoreError):
         for state, keys in deque(follow(read_records(directory)), maxlen=1):
             return state.height if keys.speaks else -1

@@ -12,39 +12,39 @@ from ..storage.blobs import BlobStore
 from ..storage.segments import contents, is_ledger, is_segment
 
 LEDGER_FOLDER = "ledger"
-"""Holds one folder per replica."""
+"""Contains one folder per replica."""
 BLOBS_FOLDER = "blobs"
-"""Holds the content-addressed files."""
+"""Contains the content-addressed files."""
 
 
 @dataclass(frozen=True, slots=True)
 class AuditTarget:
-    """Where the replicas are, and the files beside them."""
+    """The location of the replicas and of their files."""
 
     root: Path
-    """The run; of a replica that stands alone, its folder. Findings name files relative to it."""
+    """The run; for a single replica, its folder. Findings name files relative to it."""
     replicas: tuple[Path, ...]
     """The ledger directories, sorted by name."""
     alone: bool
-    """Whether one replica was asked for, and no others."""
+    """Whether a single replica was requested."""
 
     @property
     def has_files(self) -> bool:
-        """Whether the models are at hand; of a run they must be."""
+        """Whether the models are available; for a run they must be."""
         return not self.locked and (not self.alone or (self.root / BLOBS_FOLDER).is_dir())
 
     @property
     def locked(self) -> bool:
-        """Whether the files are sealed, and their key is not at hand."""
+        """Whether the files are encrypted, and their key is missing."""
         return BlobStore(self.root / BLOBS_FOLDER).locked
 
 
 def subject_of(path: Path) -> AuditTarget:
-    """What stands at a path that a user names.
+    """Identify the run or replica at a path that a user names.
 
     Raises:
-        StoreError: When it is neither a run nor a replica, or a link to one: the name of a folder
-            says whose replica it is, and a link can give it any.
+        StoreError: It is neither a run nor a replica, or it is a link. A folder's name identifies
+            the replica's owner, and a link could have any name.
     """
     if (path / LEDGER_FOLDER).exists() or not any(_segments(path)):
         return AuditTarget(path, tuple(replica_directories(path)), alone=False)
@@ -73,7 +73,7 @@ def replica_directories(run: Path) -> list[Path]:
 
 
 def _is_replica(path: Path) -> bool:
-    """Whether a folder is a replica; of one that cannot be read an audit says so."""
+    """Whether a folder is a replica; the audit reports an unreadable one."""
     try:
         return is_ledger(path)
     except StoreError:
@@ -94,9 +94,9 @@ def _segments(directory: Path) -> Iterator[Path]:
 
 
 def passed_over(subject: AuditTarget) -> tuple[Path, ...]:
-    """What lies among the replicas and their files and is no part of them, sorted.
+    """The foreign files among the replicas and their files, sorted.
 
-    Nobody reads it, and no judgement depends on it.
+    They are not read, and no result depends on them.
     """
     found: list[Path] = []
     for each in subject.replicas:

@@ -17,7 +17,7 @@ from .replica import ReplicaAudit
 
 
 def withheld_heads(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
-    """Yield a sentence for each log of which others have cosigned a later head than lies here."""
+    """Yield a sentence for each log whose witnesses cosigned a later checkpoint than it has."""
     heads: dict[str, tuple[NodeId, int]] = {}
     for each in replicas:
         if each.state is not None:
@@ -26,7 +26,7 @@ def withheld_heads(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
             heads[origin] = each.owner, max(size, heads.get(origin, (each.owner, 0))[1])
     later: dict[str, dict[NodeId, int]] = {}
     for each in replicas:
-        with suppress(StoreError, Violation):  # none is there, or its fault is a finding
+        with suppress(StoreError, Violation):  # it is absent, or its damage is a finding
             for origin, size in cosigned_heads(each.directory / WITNESS_STATE_FILE).items():
                 if origin in heads and size > heads[origin][1]:
                     later.setdefault(origin, {})[each.owner] = size

@@ -5,10 +5,10 @@
     norm           a signed update and its proof (`ledger.format.norm`)
     rows           a signed update
     updates        two signed updates of one slot
-    opening        a hidden update, and its author's answer (`ledger.format.collection`)
+    opening        a masked update, and its author's answer (`ledger.format.collection`)
     claim          what somebody said of a mask, and the seed that it comes from
     shares         a pledge, and shares that its author dealt
-    sum            all hidden updates of a collection, and their sum as its proposer signed it
+    sum            all masked updates of a collection, and their sum as its proposer signed it
 
 `ledger.evidence.judgement` verifies it.
 """
@@ -38,7 +38,8 @@ from ..format.scalars import Codec, octets
 from ..format.statement import SIGNED, STATEMENT
 
 EVIDENCE_SIZE_MAX = 2 * PAYLOAD_SIZE_MAX + 4 * 1024 * 1024
-"""Bytes in a file of evidence: two of the largest blocks, or the longest update with its proof."""
+"""The most bytes of an evidence file: two of the largest blocks, or the longest update with its
+proof."""
 
 _SUBJECT_LABEL = "tclearn/evidence/v1"
 _PAYLOAD = octets(range(1, PAYLOAD_SIZE_MAX + 1))
@@ -48,7 +49,7 @@ _UPDATE = row(UpdateEntry)
 
 @dataclass(frozen=True, slots=True)
 class Equivocation:
-    """Two statements of one node for one slot that no correct node signs both."""
+    """Two statements of one node for one slot that a correct node never both signs."""
 
     chain_id: Annotated[Digest, "chain"]
     """The chain that both are about."""
@@ -77,18 +78,18 @@ class SignedUpdate:
     slot: int
     """The slot of the update."""
     parent: Digest
-    """Core hash of the block before."""
+    """Core hash of the previous block."""
     base: Digest
-    """Tensor digest of the model that was trained further."""
+    """Tensor digest of the model that it was trained from."""
     entry: Annotated[UpdateEntry, "update", _UPDATE]
     """The update."""
     signature: bytes
-    """The author's, over all of these (`ledger.format.attestation`)."""
+    """The author's signature over all of these (`ledger.format.attestation`)."""
 
 
 @dataclass(frozen=True, slots=True)
 class FalseProof(SignedUpdate):
-    """An update that its author signed with a proof of nothing, or of another update."""
+    """A signed update whose proof is invalid, or belongs to another update."""
 
     file: Annotated[bytes, range(1, PROOF_FILE_SIZE_MAX + 1)]
     """The proof file."""
@@ -96,12 +97,12 @@ class FalseProof(SignedUpdate):
 
 @dataclass(frozen=True, slots=True)
 class FalseRowCount(SignedUpdate):
-    """An update that its author signed as if from more rows than it has committed to."""
+    """A signed update that claims more rows than its author has committed to."""
 
 
 @dataclass(frozen=True, slots=True)
 class TwoUpdates:
-    """Two updates that one author signed for one slot: a correct one hands in one, also again."""
+    """Two updates that one author signed for one slot; a correct author only resends one."""
 
     first: SignedUpdate
     """One of them."""
@@ -118,22 +119,22 @@ _Seed = Annotated[bytes, range(SEED_SIZE, SEED_SIZE + 1)]
 
 @dataclass(frozen=True, slots=True)
 class FalseOpening:
-    """A hidden update that is not the one whose norm its author proved."""
+    """A masked update that is not the one whose norm its author proved."""
 
     collection: _Collection
-    """The record in which it counts."""
+    """The block that includes it."""
     epoch: EpochCandidate
     """The keys that the collection names."""
     answer: Answer
-    """What its author said of its masks."""
+    """Its author's claims about its masks."""
     signature: bytes
-    """The author's, over the answer."""
+    """The author's signature over the answer."""
     pledge: _Pledge
     """The author's pledge."""
     proof: _Proof
     """Its proof file."""
     payload: _Vector
-    """What it handed in."""
+    """The masked vector that it submitted."""
     response: _Vector
     """The masked y of its proof."""
     own_seed: _Seed
@@ -142,50 +143,50 @@ class FalseOpening:
 
 @dataclass(frozen=True, slots=True)
 class FalseClaim:
-    """Something false that was signed about a mask."""
+    """A false signed claim about a mask."""
 
     collection: _Collection
-    """The record in whose dispute it was said."""
+    """The block whose dispute contains the claim."""
     epoch: EpochCandidate
     """The keys that the collection names."""
     answer: Answer
-    """What was said."""
+    """The answer with the claim."""
     signature: bytes
-    """Over the answer, by its node."""
+    """Its node's signature over the answer."""
     author: NodeId
-    """Whose mask it is about."""
+    """The owner of the mask."""
     partner: NodeId
-    """With whom that one shares it."""
+    """The member that shares the mask with the owner."""
     proof: _Proof
     """The author's proof file."""
     seed: _Seed
-    """What the mask comes from."""
+    """The seed of the mask."""
     path: Annotated[bytes, range(EVIDENCE_SIZE_MAX + 1)]
-    """Digests from there to the commitment of the pair."""
+    """The Merkle path from the seed to the commitment of the pair."""
 
 
 @dataclass(frozen=True, slots=True)
 class FalseSum:
-    """A sum of hidden updates that is not theirs."""
+    """A false sum of masked updates."""
 
     collection: _Collection
-    """The record, with the signature of its proposer."""
+    """The block, with the signature of its proposer."""
     epoch: EpochCandidate
     """The keys that the collection names."""
     pledges: tuple[tuple[NodeId, _Pledge], ...]
-    """By author."""
+    """The pledge of each author."""
     payloads: tuple[tuple[NodeId, _Vector], ...]
-    """What each handed in."""
+    """The masked vector of each author."""
     masked: _Vector
-    """What the proposer called their sum."""
+    """The sum that the proposer claimed."""
 
 
 @dataclass(frozen=True, slots=True)
 class FalseShares:
-    """Shares of another seed than the one that their dealer pledged."""
+    """Shares of a seed other than the one that their dealer committed to."""
 
     collection: _Collection
-    """The record in which the dealer's update counts, with its signature."""
+    """The block that includes the dealer's update, with its signature."""
     epoch: EpochCandidate
     """The keys that the collection names."""
     author: NodeId
@@ -193,13 +194,13 @@ class FalseShares:
     pledge: _Pledge
     """Its pledge."""
     number: int
-    """Which of its seeds it is."""
+    """The index of the seed."""
     shares: tuple[tuple[NodeId, Annotated[bytes, range(SHARE_SIZE, SHARE_SIZE + 1)]], ...]
-    """By holder."""
+    """The share of each holder."""
 
 
 Opening = FalseOpening | FalseClaim | FalseSum | FalseShares
-"""What a sum that does not open can convict somebody of."""
+"""The kinds of evidence that a failed recovery of a sum can yield."""
 Evidence = Equivocation | ForkEvidence | FalseProof | FalseRowCount | TwoUpdates | Opening
 _KINDS: dict[str, type[Evidence]] = {
     Misconduct.EQUIVOCATION: Equivocation,
@@ -216,12 +217,12 @@ _EVIDENCE: Codec[Evidence] = union(_KINDS, "evidence")
 
 
 def misconduct_of(evidence: Evidence) -> Misconduct:
-    """What evidence is to prove."""
+    """The kind of misconduct that evidence claims."""
     return next(Misconduct(kind) for kind, made in _KINDS.items() if isinstance(evidence, made))
 
 
 def slot_of(evidence: Evidence) -> int:
-    """The slot in which it is to have happened."""
+    """The slot of the claimed misconduct."""
     match evidence:
         case Equivocation(first=first):
             return first.statement.slot
@@ -234,7 +235,7 @@ def slot_of(evidence: Evidence) -> int:
 
 
 def chain_of(evidence: Evidence) -> Digest:
-    """The chain on which it is to have happened."""
+    """The chain of the claimed misconduct."""
     match evidence:
         case Equivocation(chain_id=chain_id) | SignedUpdate(chain_id=chain_id):
             return chain_id
@@ -247,18 +248,18 @@ def chain_of(evidence: Evidence) -> Digest:
 
 
 def attested(update: SignedUpdate) -> Attestation:
-    """What the signature of an update is over."""
+    """The content that the signature of an update covers."""
     place = update.slot, update.parent, update.base
     return update_attestation(update.chain_id, *place, update.entry)
 
 
 def encode_evidence(evidence: Evidence) -> bytes:
-    """The content of a file of evidence."""
+    """The content of an evidence file."""
     return encode(_EVIDENCE.write(evidence))
 
 
 def decode_evidence(data: bytes) -> Evidence:
-    """Read the content of a file of evidence; what it proves is for `check_evidence` to say.
+    """Decode an evidence file; `check_evidence` verifies it.
 
     Raises:
         Violation: ``BAD_ENCODING``, ``BAD_SCHEMA`` or ``BAD_QUORUM_SET``.
@@ -271,7 +272,7 @@ def decode_evidence(data: bytes) -> Evidence:
 
 
 def evidence_subject(evidence: Evidence) -> Digest:
-    """What evidence is about, signatures apart: the same for whoever found it, in either order."""
+    """The digest of evidence without signatures; independent of its finder and of its order."""
     match evidence:
         case Equivocation(chain_id=chain_id, first=first, second=second):
             said = sorted(encode(STATEMENT.write(each.statement)) for each in (first, second))

@@ -75,22 +75,22 @@ _SEED_KEYS = (
 
 @dataclass(frozen=True, slots=True)
 class Conviction:
-    """What evidence proves."""
+    """The result of verifying evidence."""
 
     misconduct: Misconduct
-    """Of what kind it is."""
+    """The kind of misconduct."""
     slot: int
     """The slot in which it happened."""
     culprits: tuple[NodeId, ...]
-    """Whom it convicts, sorted; nobody where two quorums of the genesis can decide apart."""
+    """The culprits, sorted; empty if the genesis has two disjoint quorums."""
     explanation: str
-    """Who signed what, for people."""
+    """The signers and their statements, in words."""
     apart: bool = False
-    """Of a fork: no node voted on both sides."""
+    """For a fork: whether no node voted on both sides."""
 
     @property
     def code(self) -> str:
-        """The name that the audit has for it."""
+        """Its finding code in the audit."""
         if self.misconduct is Misconduct.FORK and self.apart:
             return "FORK_CONFIG_NO_INTERSECTION"
         return self.misconduct.name
@@ -99,10 +99,10 @@ class Conviction:
 def notice_of(
     evidence: Evidence, genesis: Block, history: Sequence[Membership] = ()
 ) -> EvidenceNotice:
-    """What goes on the chain about evidence.
+    """The notice that records evidence on the chain.
 
     Raises:
-        Violation: As `check_evidence`, which also says what the arguments are.
+        Violation: As `check_evidence`, which also describes the arguments.
     """
     conviction = check_evidence(evidence, genesis, history)
     subject = evidence_subject(evidence)
@@ -112,11 +112,9 @@ def notice_of(
 def check_exhibit(
     file: bytes, notice: EvidenceNotice, genesis: Block, history: Sequence[Membership] = ()
 ) -> None:
-    """Check that a file of evidence shows what a notice says.
+    """Check that an evidence file proves the claim of a notice.
 
     Args:
-        file: The file.
-        notice: What is said of it.
         genesis: See `check_evidence`.
         history: See `check_evidence`.
 
@@ -133,15 +131,15 @@ def check_exhibit(
 def check_evidence(
     evidence: Evidence, genesis: Block, history: Sequence[Membership] = ()
 ) -> Conviction:
-    """Judge evidence by the genesis of the chain that it is about, and its changes of members.
+    """Verify evidence against the genesis of its chain and the changes of members.
 
     Args:
-        evidence: What somebody handed over.
-        genesis: The genesis block, from where the caller trusts it to be the right one.
-        history: Who decided so far, where the caller has the chain; else the founders count.
+        evidence: Untrusted input.
+        genesis: The genesis block, from a source that the caller trusts.
+        history: The membership history, if the caller has the chain; by default the founders.
 
     Raises:
-        Violation: It proves nothing; names the rule, what was expected and what was found.
+        Violation: It proves nothing; the error names the rule, and the expected and found values.
     """
     court = _court(genesis, history, slot_of(evidence))
     if isinstance(evidence, Opening):
@@ -162,16 +160,16 @@ def check_evidence(
 
 
 def _court(block: Block, history: Sequence[Membership], slot: int) -> SealContext:
-    """What the chain says of the slot in question, the founders' possession proofs verified."""
+    """The members of the slot in question, with the founders' proofs of possession verified."""
     value = core_hash(block.core)
     genesis = chain.start(block, value).genesis
-    # Nobody is convicted by a key that is not shown to be its own.
+    # A key convicts a node only if the node has proven possession of it.
     check_all(check_possessions(block.seal.possessions, genesis.nodes, genesis.run))
     return SealContext(genesis, value, None, deciding(history or (founding(genesis),), slot))
 
 
 def _reservation(court: SealContext) -> str:
-    """What stands behind every explanation where the keys are no secret."""
+    """The caveat that ends every explanation if the keys are not secret."""
     return _SEED_KEYS if court.genesis.keys == KEYS_FROM_SEED else ""
 
 
@@ -182,7 +180,7 @@ def _check_equivocation(evidence: Equivocation, court: SealContext) -> Convictio
     _check_same("TWO_NODES", "a second statement of", node, second.node)
     _check_same("TWO_SLOTS", "a second statement of slot", str(slot), str(second.statement.slot))
     kinds = [kind_of(signed.statement) for signed in (first, second)]
-    # What is signed is compared, not how it is written: one signature must not convict.
+    # Compare the signed content, not its encoding: one signature must not convict.
     if _said(first.statement) == _said(second.statement):
         raise Violation("SAME_STATEMENT", f"two {kinds[0]}s that differ", "the same one twice")
     why = contradiction(first.statement, second.statement)
@@ -201,7 +199,7 @@ def _check_equivocation(evidence: Equivocation, court: SealContext) -> Convictio
 
 
 def _said(statement: Statement) -> Value:
-    """What a signature of a node covers of a statement, in one slot of one chain."""
+    """The content of a statement that a node's signature covers, in one slot of one chain."""
     return [claimed_quorum_set(statement), *statement_body(statement)]
 
 
@@ -243,7 +241,7 @@ def _check_fork(evidence: ForkEvidence, court: SealContext) -> Conviction:
 def double_voters(
     first: Mapping[NodeId, Statement], second: Mapping[NodeId, Statement]
 ) -> tuple[NodeId, ...]:
-    """The nodes whose votes for two values no correct node casts both, sorted."""
+    """The nodes that voted for both values in a way that a correct node never does, sorted."""
     return tuple(
         node
         for node in sorted(first.keys() & second.keys())
@@ -252,7 +250,7 @@ def double_voters(
 
 
 def _check_certificate(block: Block, value: Digest, court: SealContext) -> dict[NodeId, Statement]:
-    """The votes of a block by node: they contain a quorum, and every one of them verified."""
+    """The votes of a block by node; they must contain a quorum, and all must verify."""
     for seal in block.seal.votes:
         check_vote_kind(seal, court.genesis.protocol)
     check_all(check_votes(block, value, court, "BAD_SIGNATURE"))
@@ -290,7 +288,7 @@ def _check_two_updates(evidence: TwoUpdates, court: SealContext) -> Conviction:
     author, slot = pair[0].entry.author, pair[0].slot
     _check_same("TWO_NODES", "a second update of", author, pair[1].entry.author)
     _check_same("TWO_SLOTS", "a second update of slot", str(slot), str(pair[1].slot))
-    # What is signed is compared: without a proof a signature covers no parent.
+    # Compare the signed content: without a proof, a signature does not cover the parent.
     if attested(pair[0]) == attested(pair[1]):
         raise Violation("SAME_STATEMENT", "two updates that differ", "the same one twice")
     for each in pair:

@@ -1,9 +1,9 @@
 """Verifies evidence of a corrupted masked sum, from signatures and the genesis alone.
 
 An honest member's masked update, claims and proposed sum are always consistent. An inconsistency
-therefore convicts its signer, and never an honest member. `crypto.masking` has the arithmetic.
-Nothing here can name two members who back each other's false claim. Source:
-docs/secure-aggregation.md, disputes. numpy is loaded when evidence is judged.
+therefore convicts its signer, and never an honest member. `crypto.masking` has the arithmetic. This
+evidence cannot identify two members that back each other's false claim. Source:
+docs/secure-aggregation.md, disputes. numpy is loaded when evidence is verified.
 """
 
 from typing import TYPE_CHECKING
@@ -41,16 +41,15 @@ _FUNCTIONAL_LABEL = "tclearn/dispute/v1"
 def convicted(
     evidence: Opening, genesis: Genesis, chain_id: Digest, members: Membership
 ) -> tuple[NodeId, str]:
-    """Judge evidence about an opening.
+    """Verify evidence about the recovery of a sum.
 
     Args:
-        evidence: What somebody handed over.
-        genesis: Of the chain.
-        chain_id: Core hash of its genesis record.
-        members: Who decided the slot, with their keys.
+        evidence: Untrusted input.
+        chain_id: Core hash of its genesis block.
+        members: The members of the slot, with their keys.
 
     Returns:
-        Whom it convicts, and of what, for people.
+        The culprit, and its fault in words.
 
     Raises:
         Violation: It proves nothing.
@@ -78,17 +77,16 @@ def convicted(
 def author_functional(
     rule: NormRule, collection: Digest, entry: UpdateEntry, proof_file: bytes
 ) -> "Functional":
-    """The functional of an author: nobody knows it before everything that it is about is signed.
+    """The functional of an author; it is unpredictable until all its inputs are signed.
 
     Args:
-        rule: Of the norm proofs.
         collection: Core hash of the collection.
-        entry: The author's.
+        entry: The author's update.
         proof_file: The file that it names.
 
     Raises:
-        Violation: The file is another, or no proof file.
-        ProofError: It holds no proof.
+        Violation: The file is another one, or is not a proof file.
+        ProofError: It contains no proof.
     """
     from tclearn.crypto.masking import functional
 
@@ -107,7 +105,7 @@ def shown_by(
     answer: Answer,
     function: "Functional",
 ) -> "Shown":
-    """What an author has shown, as `crypto.masking` judges it."""
+    """The values that an author revealed, in the form that `crypto.masking` checks."""
     from tclearn.crypto.masking import Claims, Mask, Shown
     from tclearn.crypto.norm_proof.wire import decode_proof
 
@@ -120,10 +118,10 @@ def shown_by(
 
 
 def masked_payload(rule: NormRule, data: bytes, expected: Digest) -> "Words":
-    """Read what an author handed in.
+    """Read the masked vector that an author submitted.
 
     Raises:
-        Violation: ``BAD_PAYLOAD`` when it is not what the author pledged.
+        Violation: ``BAD_PAYLOAD`` if it is not what the author pledged.
     """
     from tclearn.crypto.masking import payload_count
 
@@ -134,7 +132,7 @@ def masked_response(rule: NormRule, data: bytes, proof_file: bytes) -> "Words":
     """Read the masked y of a proof.
 
     Raises:
-        Violation: ``BAD_PAYLOAD`` when it is not the one that the proof names.
+        Violation: ``BAD_PAYLOAD`` if it is not the one that the proof names.
         ProofError: There is no proof.
     """
     from tclearn.crypto.masking import response_count
@@ -260,7 +258,7 @@ def _false_shares(evidence: FalseShares, members: Membership) -> tuple[NodeId, s
 
 
 def _check_epoch(evidence: Opening) -> None:
-    """Check that the keys shown are those that the collection names."""
+    """Check that the given keys are those that the collection names."""
     _, candidate = _collection(evidence.collection)
     found = candidate_digest(evidence.epoch)
     if found != candidate.epoch:
@@ -297,7 +295,7 @@ def _check_answer(
 def _check_author(
     block: Block, candidate: CollectionCandidate, author: NodeId, members: Membership
 ) -> None:
-    """Check that an author signed its hidden update."""
+    """Check that an author signed its masked update."""
     core, key = block.core, members.nodes.get(author)
     signatures = {seal.node: seal.signature for seal in block.seal.attestations}
     if key is None or author not in signatures:
@@ -312,7 +310,7 @@ def _check_author(
 
 
 def _proposer(block: Block, value: Digest, members: Membership) -> NodeId:
-    """Who signed the proposal of a collection."""
+    """The signer of a collection's proposal."""
     proposer, seal, body = block.core.proposer, block.seal.proposal, block.core.body
     key = None if proposer is None else members.nodes.get(proposer)
     if proposer is None or seal is None or key is None or seal.accepted != value:

@@ -27,15 +27,13 @@ def check_pair_seed(
     """Check that a seed is the one that a pair has for a slot.
 
     Args:
-        epoch: The keys in force.
-        pair: Whose seed.
+        epoch: The current keys.
         slot: The slot of the collection.
-        seed: What is shown.
-        path: Digests from there to the commitment of the pair.
+        path: The Merkle path from the seed to the commitment of the pair.
 
     Raises:
         MaskingError: It is not.
-        Violation: They are no pair of the epoch.
+        Violation: They are not a pair of the epoch.
     """
     from tclearn.crypto.masking import check_seed
 
@@ -54,15 +52,13 @@ def dealt_seed(
     """Rebuild a seed from shares that its author dealt.
 
     Args:
-        epoch: The keys in force.
-        author: Who dealt them.
-        slot: Of its update.
-        pledge: Its pledge.
-        number: Which of its seeds it is: `OWN`, or one more than the place of its partner.
-        shares: By holder, as many as rebuild it, each checked against the pledge.
+        epoch: The current keys.
+        slot: The slot of its update.
+        number: The index of the seed: `OWN`, or one more than the position of its partner.
+        shares: Enough shares to rebuild it, by holder, each checked against the pledge.
 
     Raises:
-        MaskingError: It is not the one that the author pledged, and no honest author deals so.
+        MaskingError: It is not the seed that the author pledged, which proves the author faulty.
     """
     from tclearn.crypto.masking import rebuilt
 

@@ -9,7 +9,7 @@ DIGEST_CHARACTERS = 16
 
 
 def describe(statement: Statement) -> str:
-    """A statement in words; what its signer wrote is quoted, for it may hold anything."""
+    """A statement in words; the signer's text is quoted, because it may contain anything."""
     match statement:
         case Proposal():
             return (
@@ -27,7 +27,7 @@ def describe(statement: Statement) -> str:
 
 
 def _in_words(said: Value) -> str:
-    """Numbers as they are, digests by their beginnings, lists in brackets."""
+    """Format numbers in full, digests abbreviated, and lists in brackets."""
     match said:
         case bytes():
             return short(Digest(said))

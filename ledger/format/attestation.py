@@ -31,7 +31,8 @@ from .versions.format import Format
 UPDATE_LABEL = "tclearn/update/v1"
 """Domain label and FIPS 204 context of an update's signature."""
 PROVEN_LABEL = "tclearn/proven-update/v1"
-"""The same where the update comes with a proof: it covers the block before and the proof, too."""
+"""The label for an update with a proof; the signature also covers the previous block and the proof.
+"""
 
 _OWN_ACTIONS = frozenset(Action) - {Action.QUARANTINE}
 
@@ -41,11 +42,11 @@ class Attestation:
     """A signature that a candidate needs."""
 
     node: NodeId
-    """Whose."""
+    """The signer."""
     label: str
     """Under which domain label."""
     fields: list[Value]
-    """Over what."""
+    """The signed fields."""
 
 
 def attestations(
@@ -56,7 +57,6 @@ def attestations(
     Args:
         body: The candidate.
         chain_id: Core hash of the genesis block.
-        slot: The slot.
         parent: Core hash of the block before.
         by: The format of the ledger.
     """
@@ -98,10 +98,10 @@ def attestations(
 def update_attestation(
     chain_id: Digest, slot: int, parent: Digest, base: Digest, entry: UpdateEntry
 ) -> Attestation:
-    """What a hospital signs when it hands in an update: chain, round, base, content, weight.
+    """The content that a hospital signs with an update: chain, round, base, digest, weight.
 
-    With a proof it signs the proof file as well, and what the proof is bound to: a proof that does
-    not verify then convicts its author by itself.
+    With a proof it also signs the proof file and the proof's context, so that an invalid proof
+    alone convicts its author.
     """
     fields: list[Value] = [
         chain_id,

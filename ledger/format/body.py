@@ -1,9 +1,9 @@
-"""The bodies of blocks: a genesis, or what was put to the vote, or nothing.
+"""The bodies of blocks: a genesis, a candidate, or nothing.
 
     genesis   the map of `ledger.format.genesis`
     others    {"candidate": map with "kind", or null where no candidate arrived}
 
-A candidate's digest is what verdicts are signed over. Source: docs/ledger-format.md.
+A candidate's digest is the content that verdicts sign. Source: docs/ledger-format.md.
 """
 
 from dataclasses import dataclass
@@ -29,9 +29,9 @@ from .notice import (
 from .scalars import Codec
 
 Candidate = ModelCandidate | CollectionCandidate | EpochCandidate | EndCandidate | Notice
-"""What is put to the vote."""
+"""Anything that is put to the vote."""
 Body = Genesis | Candidate | None
-"""What a core says: a genesis, a candidate, or None where no candidate arrived."""
+"""The body of a core: a genesis, a candidate, or None if no candidate arrived."""
 
 CANDIDATE: Codec[Candidate] = union(
     {
@@ -59,7 +59,7 @@ _VOTED = codec(_Voted)
 
 @once_per_object(8)
 def candidate_digest(candidate: Candidate) -> Digest:
-    """What a verdict is signed over."""
+    """The digest that a verdict signs."""
     return digest("tclearn/candidate/v1", CANDIDATE.write(candidate))
 
 

@@ -16,15 +16,15 @@ class UpdateEntry:
     """One hospital's contribution to a candidate."""
 
     author: NodeId
-    """Who trained it."""
+    """The hospital that trained it."""
     update: Digest
     """Digest of the update."""
     sample_count: Positive
     """Training samples behind it: its weight in the mean, unless norms are proven."""
     proof: Digest | None = None
-    """SHA-256 of the file that proves that it is small; None where the genesis asks for none."""
+    """SHA-256 of its norm proof; None if the genesis requires none."""
     data: DataStatement | None = None
-    """The records behind it; None where the genesis does not keep data in blocks."""
+    """The records that it was trained on; None if the genesis does not keep data in blocks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,14 +40,14 @@ class ModelCandidate:
     global_score: int
     """The proposer's score on G, in millionths; every validator recomputes it."""
     updates: tuple[Annotated[UpdateEntry, list], ...]
-    """What was combined, sorted by author."""
+    """The aggregated updates, sorted by author."""
     total: Digest | None = None
     """SHA-256 of the file that opens the sum of the commitments; None without proofs."""
     collection: Digest | None = None
-    """Core hash of the record that says whose hidden updates were opened; None where single updates
-    are shown to the leader."""
+    """Core hash of the collection whose masked updates were summed; None if the leader sees
+    individual updates."""
     short_count: int | None = None
-    """Authors that report an update below an adaptive bound; None where the bound is fixed."""
+    """Authors that report an update below an adaptive bound; None if the bound is fixed."""
 
 
 @dataclass(frozen=True, slots=True)

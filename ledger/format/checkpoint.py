@@ -8,9 +8,8 @@ r"""Checkpoints of a Merkle log: notes with ML-DSA-44 cosignatures, byte for byt
 The message is signed under the empty context of FIPS 204; extension lines are not signed. A line of
 another type is kept as it is: a verifier without its key ignores it. Plain Ed25519 signatures (type
 0x01, over the text of the note) are verified and never made. `verifier_key` has the keys, and
-`ledger.transparency.policy` says which signatures are enough. A note has one form: what
-`parse_note` takes, `format_note` gives back. Source: C2SP signed-note, tlog-checkpoint and
-tlog-cosignature.
+`ledger.transparency.policy` says which signatures are enough. A note has a canonical form:
+`format_note` inverts `parse_note`. Source: C2SP signed-note, tlog-checkpoint and tlog-cosignature.
 """
 
 from base64 import b64encode
@@ -58,16 +57,16 @@ _DASH: Final = "\u2014 ".encode()
 
 @dataclass(frozen=True, slots=True)
 class Checkpoint:
-    """The head of a Merkle log.
+    """The tree head of a Merkle log.
 
     Raises:
-        CheckpointError: A field cannot stand in a note.
+        CheckpointError: A field is not valid in a note.
     """
 
     origin: str
     """Which log: its name, the first line of the note."""
     size: int
-    """How many leaves it has."""
+    """Its number of leaves."""
     root: Digest
     """The root over them."""
 
@@ -84,15 +83,15 @@ class Cosignature:
     """A signature line of the size of an ML-DSA-44 cosignature; nothing is verified by making one.
 
     Raises:
-        CheckpointError: A field cannot stand in a note.
+        CheckpointError: A field is not valid in a note.
     """
 
     name: str
-    """Who signed."""
+    """The signer's name."""
     key_id: bytes
     """Which key and which type of signature, in 4 bytes."""
     timestamp: int
-    """When, in seconds since 1970, or of simulated time from 1 on; 0 says nothing of time."""
+    """The time in seconds since 1970, or in simulated seconds from 1; 0 means no time."""
     signature: bytes = field(repr=False)
     """The ML-DSA-44 signature."""
 
@@ -106,7 +105,7 @@ class Cosignature:
 
     @property
     def body(self) -> bytes:
-        """What follows the key id in its line."""
+        """The bytes after the key id in its line."""
         return self.timestamp.to_bytes(8) + self.signature
 
 
@@ -115,15 +114,15 @@ class OtherSignature:
     """A signature line of another type, as it is.
 
     Raises:
-        CheckpointError: A field cannot stand in a note, or the size is that of a cosignature.
+        CheckpointError: A field is not valid in a note, or the size is that of a cosignature.
     """
 
     name: str
-    """Who signed, as the line says."""
+    """The signer's name in the line."""
     key_id: bytes
     """Which key and which type of signature, in 4 bytes."""
     body: bytes = field(repr=False)
-    """What follows the key id."""
+    """The bytes after the key id."""
 
     def __post_init__(self) -> None:
         _check_signer(self.name, self.key_id)
@@ -139,11 +138,11 @@ class Note:
     """A checkpoint with signature lines; nothing is verified by making one.
 
     Raises:
-        CheckpointError: There are too many lines or none that signs, or a line cannot stand there.
+        CheckpointError: There are too many lines or no signature, or a line is not valid.
     """
 
     checkpoint: Checkpoint
-    """What is signed."""
+    """The signed checkpoint."""
     signatures: tuple[Cosignature | OtherSignature, ...]
     """The signature lines in their order."""
     extensions: tuple[str, ...] = ()
@@ -175,8 +174,7 @@ def cosign(key: PrivateKey, name: str, checkpoint: Checkpoint, timestamp: int) -
 
     Args:
         key: An ML-DSA-44 key that signs nothing else.
-        name: Whose key it is.
-        checkpoint: What is signed.
+        name: The signer's name.
         timestamp: As in `Cosignature`.
 
     Raises:
@@ -207,7 +205,7 @@ def verify_cosignature(
 
 
 def verify_ed25519(key: VerifierKey, note: Note) -> None:
-    """Check that a note bears a plain Ed25519 signature of its text by a key, and no false one.
+    """Check that a note has a plain Ed25519 signature of its text by a key, and no invalid one.
 
     Raises:
         CheckpointError: It does not.
@@ -259,7 +257,7 @@ def parse_note(data: bytes) -> Note:
     """Read a note; no signature is verified.
 
     Raises:
-        CheckpointError: It is no signed checkpoint in its one form, or exceeds a limit.
+        CheckpointError: It is not a signed checkpoint in canonical form, or exceeds a limit.
     """
     check_count("bytes of a note", len(data), 0, NOTE_SIZE_MAX)
     try:

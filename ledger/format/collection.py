@@ -2,7 +2,7 @@
 
     candidate    {kind: collection, base, epoch, updates, masked, direction}
     pledge       one file for each author: all that hides its update, fixed before its norm proof
-    masked sum   uint32 little endian: the sum of what the authors handed in
+    masked sum   uint32 little endian: the sum of what the authors submitted
 
 An entry's `update` is the SHA-256 of the author's pledge. Its norm proof is bound to it, and its
 signature covers it. Single masked updates are in no file of a run.
@@ -42,23 +42,23 @@ _PATH_MAX = 32
 
 @dataclass(frozen=True, slots=True)
 class CollectionCandidate:
-    """Whose hidden updates count, put to the vote."""
+    """The masked updates that count in a round, put to the vote."""
 
     base: Digest
     """Tensor digest of the model that was trained further."""
     epoch: Digest
     """Digest of the `EpochCandidate` whose keys mask them."""
     updates: tuple[Annotated[UpdateEntry, list], ...]
-    """What is to be opened together, sorted by author."""
+    """The updates whose sum is to be recovered, sorted by author."""
     masked: Digest
     """SHA-256 of the file of the masked sum: the proposer answers for it."""
     direction: Digest | None = None
-    """SHA-256 of the direction that all proofs are about; None where none is required."""
+    """SHA-256 of the direction that all proofs are about; None if none is required."""
 
 
 @dataclass(frozen=True, slots=True)
 class Pledge:
-    """What hides one update, as its author fixed it before it proved anything."""
+    """An author's commitment to the masking of one update, made before its proof."""
 
     payload: Digest
     """SHA-256 of the masked payload."""
@@ -73,7 +73,7 @@ class Pledge:
     packets: tuple[
         tuple[NodeId, Annotated[bytes, range(1, SHARE_SIZE * _SECRETS_MAX + _TAG_SIZE + 1)]], ...
     ]
-    """The shares of each other member, sealed to it."""
+    """The shares of each other member, encrypted to it."""
 
 
 _Values = Annotated[bytes, range(VALUES_SIZE, VALUES_SIZE + 1)]
@@ -81,16 +81,16 @@ _Values = Annotated[bytes, range(VALUES_SIZE, VALUES_SIZE + 1)]
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What an author says of its masks when the sum of a collection does not open."""
+    """An author's claims about its masks, when the sum of a collection cannot be recovered."""
 
     collection: Digest
     """Core hash of the collection."""
     node: NodeId
-    """Who says it."""
+    """The answering author."""
     own: tuple[tuple[NodeId, _Values], ...]
-    """By partner: the functional of this author, of its mask with that one."""
+    """By partner: this author's functional of the mask that they share."""
     others: tuple[tuple[NodeId, _Values], ...]
-    """By another author: the functional of that one, of its mask with this author."""
+    """By other author: that author's functional of the mask that they share."""
 
 
 _PLEDGE = codec(Pledge)
@@ -118,7 +118,7 @@ def check_pledge(entry: UpdateEntry, content: bytes, members: tuple[NodeId, ...]
     """Check that a file is the pledge that an author signed, with a packet for every other member.
 
     Args:
-        entry: What the author signed.
+        entry: The update that the author signed.
         content: The file.
         members: Those of the epoch, sorted.
 
@@ -142,7 +142,7 @@ def check_pledge(entry: UpdateEntry, content: bytes, members: tuple[NodeId, ...]
 
 
 def answer_fields(answer: Answer, chain_id: Digest) -> list[Value]:
-    """What an author signs of an answer, under `ANSWER_LABEL`."""
+    """The fields of an answer that its author signs, under `ANSWER_LABEL`."""
     own: list[Value] = [[name, values] for name, values in answer.own]
     others: list[Value] = [[name, values] for name, values in answer.others]
     return [chain_id, answer.collection, answer.node, own, others]

@@ -25,26 +25,26 @@ _PAIRS_MAX = MEMBERS_MAX * (MEMBERS_MAX - 1) // 2
 
 @dataclass(frozen=True, slots=True)
 class EpochCandidate:
-    """Who has new keys, and what they are committed to, put to the vote."""
+    """The holders of new keys and their commitments, put to the vote."""
 
     number: Positive
     """1 for the first."""
     since: Positive
-    """The first slot in which they serve: the one after this record."""
+    """The first slot in which they are valid: the one after this block."""
     slot_count: Annotated[int, "slots", range(1, SLOTS_MAX + 1)]
-    """For how many slots there are seeds."""
+    """The number of slots that have seeds."""
     members: Annotated[tuple[NodeId, ...], range(2, MEMBERS_MAX + 1)]
-    """Whom they belong to, sorted: every two of them have a root."""
+    """The key holders, sorted; every pair of them shares a root."""
     pairs: Annotated[bytes, range(DIGEST_SIZE, DIGEST_SIZE * _PAIRS_MAX + 1)]
     """The commitment of each pair, 32 bytes each."""
     files: Digest
-    """The digest of the key that seals files."""
+    """The digest of the key that encrypts files."""
 
     def commitment(self, one: NodeId, other: NodeId) -> Digest:
         """The commitment to the seeds of a pair.
 
         Raises:
-            Violation: ``BAD_EPOCH`` when they are no pair of the epoch.
+            Violation: ``BAD_EPOCH`` if they are not a pair of the epoch.
         """
         members = self.members
         if one == other or not {one, other} <= set(members):
@@ -55,5 +55,5 @@ class EpochCandidate:
 
 
 def pair_count(members: int) -> int:
-    """How many pairs some members make."""
+    """The number of pairs among some members."""
     return members * (members - 1) // 2

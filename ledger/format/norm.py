@@ -4,11 +4,11 @@
     proof file  {commitment, proof, direction}          one for each update, named in its entry
     total file  int64 little endian                     one for each candidate: the sum of payloads
 
-A proof is bound to its author, its slot, the block before, the model that was trained further and
-the digest of the update (`crypto.norm_proof.Context`), so that none counts twice. That digest is of
-the commitment, or, where updates are masked, of the pledge. The total opens the sum of the
-commitments: what was combined is what was proven, whoever combined it.
-Source: docs/norm-proof.md; docs/ledger-format.md. numpy is loaded when a proof is checked.
+A proof is bound to its author, its slot, the previous block, the base model and the digest of the
+update (`crypto.norm_proof.Context`), so that none counts twice. That digest is of the commitment,
+or, where updates are masked, of the pledge. The total opens the sum of the commitments: the
+aggregate is that of the proven updates, whichever node computed it. Source: docs/norm-proof.md;
+docs/ledger-format.md. numpy is loaded when a proof is checked.
 """
 
 import math
@@ -35,14 +35,14 @@ PROOF_FILE_SIZE_MAX = 16 * 1024 * 1024
 """Bytes in a proof file; one for three million parameters has a tenth of it."""
 
 EDITION = 2
-"""Of the proofs that are made now; see `crypto.norm_proof.edition`."""
+"""The edition of new proofs; see `crypto.norm_proof.edition`."""
 
 _Part = Annotated[bytes, range(1, PROOF_FILE_SIZE_MAX + 1)]
 
 
 @dataclass(frozen=True, slots=True)
 class NormRule:
-    """What every update of a coalition must be proven to be."""
+    """The statement that every update of a coalition must prove."""
 
     length: Positive
     """d: parameters of an update."""
@@ -53,21 +53,22 @@ class NormRule:
     members: Positive
     """Hospitals: terms of the largest sum."""
     edition: Annotated[int, IMPLIED] = EDITION
-    """Of the proofs."""
+    """The edition of the proofs."""
     adaptive: AdaptiveRule | None = None
-    """How the bound moves below its ceiling; each update then ends with one more value, 0 or 1."""
+    """The rule that moves the bound below its ceiling; each update then ends with one more value, 0
+    or 1."""
     search: SearchRule | None = None
-    """How a poisoner is searched for among masked updates."""
+    """The rule of the search for a poisoner among masked updates."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProofFile:
-    """What one author hands in beside its update."""
+    """The commitment and the proof that an author submits with its update."""
 
     commitment: _Part
     """To the integers of the update."""
     proof: _Part
-    """That their norm is at most the bound."""
+    """The proof that their norm is at most the bound."""
     direction: _Part | None = None
     """int8[d], if the proof also shows that the update does not go against this vector. It is in
     the file so that anyone can verify the proof without the data."""
@@ -90,7 +91,7 @@ def encode_proof_file(file: ProofFile) -> bytes:
 
 
 def decode_proof_file(content: bytes) -> ProofFile:
-    """Read the content of a proof file; what it proves is for `check_update_proof` to say.
+    """Decode a proof file; `check_update_proof` verifies it.
 
     Raises:
         Violation: ``BAD_PROOF``.
@@ -104,10 +105,9 @@ def decode_proof_file(content: bytes) -> ProofFile:
 def proof_context(
     rule: NormRule, entry: UpdateEntry, slot: int, parent: Digest, base: Digest
 ) -> "Context":
-    """What the proof of an update is bound to.
+    """The context that the proof of an update is bound to.
 
     Args:
-        rule: Of the coalition.
         entry: The update.
         slot: Its slot.
         parent: Core hash of the block before.
@@ -124,7 +124,6 @@ def check_update_proof(
     """Check that a file proves that an update is within the rule.
 
     Args:
-        rule: Of the coalition.
         entry: The update, as its author signed it.
         slot: Its slot.
         parent: Core hash of the block before.
@@ -141,7 +140,7 @@ def check_update_proof(
     if entry.proof != found:
         expected = "none" if entry.proof is None else entry.proof.hex()
         raise Violation("BAD_PROOF_FILE", f"the proof file {expected}", found.hex())
-    if not 1 <= len(content) <= PROOF_FILE_SIZE_MAX:  # no file of evidence could hold it
+    if not 1 <= len(content) <= PROOF_FILE_SIZE_MAX:  # it would not fit into an evidence file
         expected = f"a proof file of 1 to {PROOF_FILE_SIZE_MAX} bytes"
         raise Violation("BAD_PROOF_FILE", expected, f"{len(content)} bytes")
     file = decode_proof_file(content)
@@ -158,8 +157,8 @@ def check_update_proof(
 def check_committed(rule: NormRule, entry: UpdateEntry, file: ProofFile) -> None:
     """Check that an author whose update is not masked signed the commitment that it proved.
 
-    Nobody has to open it for that: a commitment binds its author to one vector. Beside proofs of
-    the first edition the author signed a digest of the update itself, which stands in no file.
+    This needs no opening, because a commitment binds its author to one vector. With proofs of the
+    first edition, the author signed a digest of the update itself, which no file contains.
 
     Raises:
         Violation: ``BAD_PROOF``.
@@ -190,7 +189,7 @@ def direction_digest(direction: bytes | None) -> Digest | None:
 
 
 def short_count_in(rule: NormRule, total: bytes) -> int | None:
-    """How many authors of a sum report an update below the bound; None where the bound is fixed.
+    """The number of authors that report an update below the bound; None if it is fixed.
 
     Raises:
         ProofError: The total has another size.
@@ -218,7 +217,6 @@ def check_total(rule: NormRule, commitments: Sequence[bytes], total: bytes) -> "
     """Check that a total opens the sum of some commitments; the sum of the vectors, int64[d].
 
     Args:
-        rule: Of the coalition.
         commitments: One of each update that was combined.
         total: The total file.
 
@@ -244,7 +242,7 @@ def params_of(rule: NormRule) -> "Params":
     """The parameters of a coalition's proofs.
 
     Raises:
-        ProofError: When there are none for this length and bound.
+        ProofError: There are none for this length and bound.
     """
     from tclearn.crypto.norm_proof import Layer, edition, layered_parameters
 

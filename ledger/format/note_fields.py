@@ -24,16 +24,16 @@ _SHOWN_MAX: Final = 255
 
 
 class CheckpointError(LedgerError):
-    """A note is malformed or a signature does not hold: ``CheckpointError(expected, found)``."""
+    """A note is malformed or a signature is invalid: ``CheckpointError(expected, found)``."""
 
     @property
     def expected(self) -> str:
-        """What the rule asks for."""
+        """The expected value."""
         return str(self.args[0])
 
     @property
     def found(self) -> str:
-        """What stood there instead."""
+        """The value that was found."""
         return str(self.args[1])
 
     def __str__(self) -> str:
@@ -44,7 +44,7 @@ def parse_decimal(text: str, what: str) -> int:
     """Read an unsigned 64-bit number in decimal without leading zeros.
 
     Raises:
-        CheckpointError: It is none.
+        CheckpointError: It is malformed.
     """
     if _DECIMAL.fullmatch(text) is None or int(text) > UINT64_MAX:
         raise CheckpointError(f"{what} in decimal, at most {UINT64_MAX}", shown(text))
@@ -55,7 +55,7 @@ def parse_digest(text: str, what: str) -> Digest:
     """Read a digest in base64.
 
     Raises:
-        CheckpointError: It is none.
+        CheckpointError: It is malformed.
     """
     value = parse_base64(text, what)
     if len(value) != DIGEST_SIZE:
@@ -80,7 +80,7 @@ def parse_base64(text: str, what: str) -> bytes:
 
 
 def shown(text: str) -> str:
-    """A text of somebody else as a message may show it: nothing that moves a cursor."""
+    """Prepare untrusted text for a message, without characters that move a cursor."""
     cut = text[:_SHOWN_MAX]
     return cut if cut and cut.isprintable() else repr(cut)
 
@@ -98,7 +98,7 @@ def check_name(name: str) -> None:
 
 
 def check_line(text: str, what: str, size_max: int) -> None:
-    """Check that a line may stand in a note: not empty, UTF-8, no control character of ASCII.
+    """Check that a line is valid in a note: not empty, UTF-8, no control character of ASCII.
 
     Raises:
         CheckpointError: It may not.

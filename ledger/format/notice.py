@@ -23,22 +23,22 @@ Share = Annotated[int, range(MILLION + 1)]
 
 
 class Misconduct(StrEnum):
-    """What evidence proves."""
+    """The kinds of misconduct that evidence proves."""
 
     EQUIVOCATION = "equivocation"
     """One node signed two statements that a correct node never both signs."""
     FORK = "fork"
-    """Two certificates for one slot: whoever signed both is convicted."""
+    """Two certificates for one slot: nodes that signed both are convicted."""
     NORM = "norm"
     """An update was signed together with a proof that proves nothing."""
     OPENING = "opening"
-    """A hidden update is not the one whose norm was proven."""
+    """A masked update is not the one whose norm was proven."""
     CLAIM = "claim"
-    """Something false was signed about a mask, to clear somebody who hid another update."""
+    """A false claim about a mask was signed, to cover for an author that masked another update."""
     ROWS = "rows"
     """An update was signed as if from more rows than its author has committed to."""
     SUM = "sum"
-    """A leader signed a sum that is not that of the hidden updates."""
+    """A leader signed a sum that is not that of the masked updates."""
     SHARES = "shares"
     """Shares were dealt of another seed than the one that was pledged."""
     UPDATES = "updates"
@@ -46,12 +46,12 @@ class Misconduct(StrEnum):
 
 
 class Action(StrEnum):
-    """What happened to a member."""
+    """A change to a member."""
 
     JOIN = "join"
     """It becomes a member."""
     LEAVE = "leave"
-    """It is none any more."""
+    """It is no longer a member."""
     ROTATE = "rotate"
     """It votes with another key, for which the one before signs."""
     REPLACE = "replace"
@@ -68,14 +68,14 @@ class Action(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class EvidenceNotice:
-    """Proof of misconduct was found; the evidence itself lies beside the chain (`Seal.exhibit`)."""
+    """Proof of misconduct was found; the evidence itself is stored off-chain (`Seal.exhibit`)."""
 
     misconduct: Misconduct
-    """What it proves."""
+    """The proven misconduct."""
     culprits: tuple[NodeId, ...]
-    """Whom it convicts, sorted."""
+    """The culprits, sorted."""
     subject: Digest
-    """What it is about: `ledger.evidence.judgement.evidence_subject`."""
+    """Its subject: `ledger.evidence.judgement.evidence_subject`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,20 +83,20 @@ class MembershipNotice:
     """Something happened to a member."""
 
     action: Action
-    """What."""
+    """The change."""
     node: NodeId
     """To whom."""
     subject: Digest
-    """What it concerns: see `subject_of`; of withdrawn data their digest."""
+    """Its subject: see `subject_of`; for withdrawn data, their digest."""
     reason: str
     """Why, for people."""
     member: Annotated[Member, MEMBER] | None = None
-    """The keys that it brings: of who joins, or votes with another key."""
+    """The new keys of a member that joins or changes its voting key."""
     quorum_sets: Annotated[Mapping[NodeId, QuorumSet], QUORUM_SETS] | None = None
-    """Whom each member trusts after it; None where the rule of the genesis says it."""
+    """The quorum set of each member afterwards; None if the rule of the genesis defines them."""
     remaining: int | None = None
-    """Records that it may learn from: of who joins; of withdrawn consent those that are left, of
-    which the subject is the digest."""
+    """The number of records that it may train on: those of a joining member, or those that remain
+    after a withdrawal, whose digest is the subject."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +104,7 @@ class OpinionNotice:
     """An expert's opinion of a model (Macq 2021)."""
 
     expert: NodeId
-    """Whose opinion."""
+    """The hospital that gives the opinion."""
     model: Digest
     """Tensor digest of the model."""
     rating: Share
@@ -118,7 +118,7 @@ class QualityNotice:
     """A peer review of a block of data (Macq 2021)."""
 
     owner: NodeId
-    """Whose data."""
+    """The owner of the data."""
     data: Digest
     """Digest of the samples, as committed in the genesis."""
     reviews: tuple[tuple[NodeId, Share], ...]
@@ -127,10 +127,10 @@ class QualityNotice:
 
 @dataclass(frozen=True, slots=True)
 class RollBackNotice:
-    """A model accepted before is in force again; those accepted after it are withdrawn."""
+    """An earlier accepted model becomes current again; later ones are withdrawn."""
 
     author: NodeId
-    """Who asks for it."""
+    """The requesting hospital."""
     height: int
     """Height of the record of the model that is good; 0 for the first model."""
     model: Digest
@@ -138,22 +138,22 @@ class RollBackNotice:
     reason: str
     """Why, for people."""
     recall: Annotated[RecallEvidence, RECALL_EVIDENCE] | None = None
-    """What its author found, if the rollback is a recall."""
+    """Its author's evidence, if the rollback is a recall."""
 
 
 Notice = EvidenceNotice | MembershipNotice | OpinionNotice | QualityNotice | RollBackNotice
 
 
 NO_SUBJECT = Digest(bytes(32))
-"""Stands where a notice says nothing beside whom it is about."""
+"""The subject of a notice that only names a member."""
 SIGNED_WITH_NEW_KEY = frozenset({Action.JOIN, Action.REPLACE})
-"""Who asks for these has no key that the members know, and signs with the one that it brings."""
+"""The requester of these has no key that the members know, and signs with its new one."""
 
 
 def subject_of(member: Member | None, quorum_sets: Mapping[NodeId, QuorumSet] | None) -> Digest:
     """The digest of the keys and quorum sets that a notice brings, which its author signs.
 
-    Zeros where it brings none.
+    Zeros if it brings none.
     """
     if member is None and quorum_sets is None:
         return NO_SUBJECT
@@ -175,7 +175,7 @@ def membership(
 
 
 def summary(notice: Notice) -> str:
-    """Whom a notice is about, and what it says of them, in a few words."""
+    """The member and the content of a notice, in a few words."""
     match notice:
         case EvidenceNotice(misconduct=misconduct, culprits=culprits):
             return f"{misconduct} by {', '.join(culprits) or 'nobody'}"

@@ -11,7 +11,7 @@ from .collection import CollectionCandidate
 
 @dataclass(frozen=True, slots=True)
 class OpenCollection:
-    """A collection whose model is to come."""
+    """A collection that is awaiting its model."""
 
     slot: int
     """Its slot."""
@@ -20,20 +20,19 @@ class OpenCollection:
     parent: Digest
     """Core hash of the record before it."""
     proposer: NodeId
-    """Who answers for its masked sum."""
+    """The node that is responsible for its masked sum."""
     candidate: CollectionCandidate
-    """What it says."""
+    """Its content."""
 
 
 def open_after(before: OpenCollection | None, core: Core, value: Digest) -> OpenCollection | None:
     """The collection that waits for its model after a record.
 
-    Whatever follows a collection closes it, but for one slot without a candidate: its leader may
-    have been down, and the next one gets a chance to put the same sum to the vote.
+    Any following block closes a collection, except one slot without a candidate. That slot's leader
+    may have been down, so the next one may put the same sum to the vote.
 
     Args:
-        before: What waited before.
-        core: Of the record.
+        before: The collection that was open before.
         value: Its core hash.
     """
     body, proposer = core.body, core.proposer

@@ -11,14 +11,14 @@ from typing import Annotated
 from .scalars import Positive
 
 MEMBERS_MIN = 4
-"""Members that hide updates from each other: of three, two could subtract theirs from the sum."""
+"""The fewest members for masking: among three, two could subtract their updates from the sum."""
 MEMBERS_MAX = 64
 """Members that have keys of an epoch together."""
 
 
 @dataclass(frozen=True, slots=True)
 class EpochRule:
-    """How long keys serve that the members have for each other."""
+    """The lifetime of the keys that the members share."""
 
     round_count: Annotated[Positive, "rounds"]
     """Rounds of learning before others take their place, at the latest."""

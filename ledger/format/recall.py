@@ -26,7 +26,7 @@ class RecallGround(StrEnum):
     LOCAL_HARM = "local-harm"
     """It is less accurate on the author's own patients."""
     LEAKED_KEY = "leaked-key"
-    """It contains an update that somebody else signed with the author's key."""
+    """It contains an update that a thief signed with the author's key."""
 
     @property
     def is_checkable(self) -> bool:
@@ -48,7 +48,7 @@ class Trigger:
 
 @dataclass(frozen=True, slots=True)
 class RecallEvidence:
-    """What the author of a recall found."""
+    """The evidence of the author of a recall."""
 
     ground: RecallGround
     """The kind of finding."""

@@ -13,16 +13,16 @@ from .scalars import Positive
 
 @dataclass(frozen=True, slots=True)
 class ReviewRule:
-    """Who looks at whose data, and how often."""
+    """The assignment and the frequency of data reviews."""
 
     reviewers: Positive
     """Members that look at one block of data."""
     every: Positive
-    """Rounds for which a block serves: then its owner shows the next one."""
+    """The rounds for which a block of data counts, before its owner submits the next one."""
     conflicts: Mapping[NodeId, tuple[NodeId, ...]]
-    """Who has an interest in whose data: neither of the two reviews those of the other."""
+    """Pairs of members with a conflict of interest; neither reviews the other's data."""
 
     def may_review(self, node: NodeId, owner: NodeId) -> bool:
-        """Whether a member has no interest in somebody's data."""
+        """Whether a member has no conflict of interest with an owner."""
         theirs = (*self.conflicts.get(owner, ()), owner)
         return node not in theirs and owner not in self.conflicts.get(node, ())

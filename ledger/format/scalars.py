@@ -33,11 +33,11 @@ T = TypeVar("T")
 
 
 class SchemaViolation(Violation):
-    """``BAD_SCHEMA``, raised by whoever does not know the name of the place."""
+    """``BAD_SCHEMA``, raised by code that does not know the field's name."""
 
 
 def misfit(expected: str, value: Any) -> SchemaViolation:
-    """Say what stands in the place of something else."""
+    """The violation for a value of an unexpected form."""
     sized = isinstance(value, bytes | list | dict)
     found = f"{type(value).__name__} of {len(value)}" if sized else repr(value)[:80]
     return SchemaViolation("BAD_SCHEMA", expected, found)
@@ -50,15 +50,15 @@ def same(value: Any) -> Any:
 
 @dataclass(frozen=True, slots=True)
 class Codec(Generic[T]):
-    """How the values of one type stand in a file."""
+    """The encoding of one type in a file."""
 
     read: Callable[[Any], T]
-    """From what was decoded; raises `Violation` for anything that is no such value."""
+    """Converts a decoded value; raises `Violation` if it is not of this type."""
     write: Callable[[T], Value] = same
-    """To what can be encoded."""
+    """Converts to an encodable value."""
 
     def read_as(self, name: str, value: Any) -> T:
-        """Read what stands in a place of this name; raises `Violation` with it."""
+        """Read the value of a named field; a `Violation` carries that name."""
         try:
             return self.read(value)
         except SchemaViolation as error:
@@ -83,7 +83,7 @@ def integer(limits: range) -> Codec[int]:
 
 
 def text(sizes: range) -> Codec[str]:
-    """A text of so many characters."""
+    """A text with a length within limits."""
     least, most = sizes[0], sizes[-1]
 
     def read(value: Any) -> str:
@@ -107,7 +107,7 @@ def octets(sizes: range) -> Codec[bytes]:
 
 
 def one_of(known: Mapping[str, T]) -> Codec[T]:
-    """One of several texts, each of which stands for a value that is a text itself."""
+    """One of several texts, each mapped to a text value."""
 
     def read(value: Any) -> T:
         if type(value) is not str or value not in known:
@@ -119,7 +119,7 @@ def one_of(known: Mapping[str, T]) -> Codec[T]:
 
 @dataclass(frozen=True, slots=True)
 class Implied:
-    """What a record says by its format and not by its bytes: nothing decodes to this."""
+    """A value that follows from a record's format, not from its bytes; it is never decoded."""
 
     said: Any
 
@@ -169,7 +169,7 @@ SIGNATURE = octets(range(1, SIGNATURE_SIZE_MAX + 1))
 BOOLEAN = Codec(_read_boolean)
 DIGEST = Codec(_read_digest)
 IMPLIED: Codec[Any] = Codec(_read_implied)
-"""A field with a default that no file says: the reader of an older format does."""
+"""A field with a default that is never stored; the reader of an older format sets it."""
 NODE = Codec(_read_node)
 _NO_ATOM: Codec[Any] = Codec(_read_no_atom)
 _ATOM: Mapping[type, Codec[Any]] = {

@@ -37,7 +37,7 @@ SIGNED: Codec[Signed[Statement]] = codec(Signed[Annotated[Statement, STATEMENT]]
 def check_recordable(statement: Statement) -> None:
     """Check that a statement fits a ledger's limits, before it is counted and recorded.
 
-    What cannot be read back would make the replica of whoever recorded it invalid.
+    A statement that cannot be read back would invalidate the replica that records it.
 
     Raises:
         Violation: ``BAD_SCHEMA``.
@@ -51,7 +51,7 @@ def check_recordable(statement: Statement) -> None:
 
 
 def check_reason(verdict: Verdict | VerdictSeal) -> None:
-    """Check that a verdict gives a reason for what it says.
+    """Check that the reason of a verdict matches its outcome.
 
     Raises:
         Violation: ``BAD_VERDICT``.

@@ -23,7 +23,7 @@ DIRECTION_NORM_MAX: Final = 2048
 class AdaptiveRule:
     """A bound that follows a quantile of the norms: at step k it is the ceiling over factor^k.
 
-    Proofs are about integers and keep their bound B; a step changes what an integer is worth.
+    Proofs are about integers and keep their bound B; a step changes the scale of the integers.
     """
 
     step_count: Annotated[int, "steps", range(1, STEPS_MAX + 1)]
@@ -34,7 +34,7 @@ class AdaptiveRule:
     """The share of updates that should be shorter than the bound, in millionths."""
 
     def step_after(self, step: int, short_count: int, author_count: int) -> int:
-        """The step after a round in which so many authors reported an update below the bound."""
+        """The step after a round, given how many authors reported an update below the bound."""
         surplus = short_count * _MILLION - author_count * self.quantile_ppm
         return min(max(step + (surplus > 0) - (surplus < 0), 0), self.step_count)
 

@@ -27,14 +27,14 @@ _TYPES: Final[Mapping[Algorithm, int]] = {Algorithm.ED25519: 0x01, Algorithm.ML_
 
 @dataclass(frozen=True, slots=True)
 class VerifierKey:
-    """A public key under the name that its signatures bear.
+    """A public key under the name that its signatures carry.
 
     Raises:
-        CheckpointError: The name cannot stand in a note, or the algorithm signs no notes here.
+        CheckpointError: The name is not valid in a note, or the algorithm signs no notes here.
     """
 
     name: str
-    """Whose key it is."""
+    """The owner's name."""
     public_key: PublicKey
     """Ed25519 for plain signatures of notes, ML-DSA-44 for cosignatures."""
 
@@ -43,7 +43,7 @@ class VerifierKey:
 
     @property
     def key_id(self) -> bytes:
-        """The 4 bytes that stand in its signatures."""
+        """The 4 bytes that identify it in signatures."""
         return key_id(self.name, self.public_key)
 
 
@@ -52,7 +52,7 @@ def key_id(name: str, public_key: PublicKey) -> bytes:
     """The 4 bytes that name a key in a signature line.
 
     Raises:
-        CheckpointError: The name cannot stand in a note, or the algorithm signs no notes here.
+        CheckpointError: The name is not valid in a note, or the algorithm signs no notes here.
     """
     check_name(name)
     return sha256(name.encode() + b"\n" + _typed_key(public_key))[:KEY_ID_SIZE]
@@ -67,7 +67,8 @@ def parse_vkey(text: str) -> VerifierKey:
     """Read the text of a verifier key.
 
     Raises:
-        CheckpointError: It is none, its key id is not that of the key, or its type is not known.
+        CheckpointError: It is malformed, its key id is not that of the key, or its type is not
+            known.
     """
     parts = text.split("+", 2)
     if len(parts) != 3:

@@ -3,7 +3,7 @@
     keys           what a member holds of an epoch
     kept_keys      the same on its disk
     key_exchange   how the members make them
-    collecting     a hidden update, and the collection that a leader makes of some
+    collecting     a masked update, and the collection that a leader makes of some
     messages       what members show each other
     summed         a collection whose sum is opened
     opening        from seeds to the sum

@@ -50,34 +50,34 @@ from .keys import EpochKeys
 
 @dataclass(frozen=True, slots=True)
 class MaskedContribution:
-    """A hidden update, with what its author keeps until its round is closed."""
+    """A masked update, with the data that its author keeps until its round is closed."""
 
     slot: int
     """The slot of the collection that it is for."""
     entry: UpdateEntry
-    """What the ledger says of it."""
+    """Its entry on the ledger."""
     proof: bytes = field(repr=False)
     """The proof file."""
     pledge: bytes = field(repr=False)
     """The file of the pledge."""
     payload: bytes = field(repr=False)
-    """What opens the commitment, masked."""
+    """The opening of the commitment, masked."""
     response: bytes = field(repr=False)
-    """The mask y of the proof's response, masked itself: shown in a dispute only."""
+    """The mask y of the proof's response, itself masked; revealed only in a dispute."""
 
 
 @dataclass(frozen=True, slots=True)
 class UpdateContext:
-    """Where an update belongs."""
+    """The position of an update on the chain."""
 
     slot: int
     """The slot."""
     parent: Digest
-    """Core hash of the record before."""
+    """Core hash of the previous block."""
     base: Digest
-    """Tensor digest of the model that was trained further."""
+    """Tensor digest of the model that it was trained from."""
     direction: bytes | None = field(default=None, repr=False)
-    """What the update must not go against, int8[d]; None where the search requires nothing."""
+    """The direction that the update must not oppose, int8[d]; None if the search requires none."""
 
 
 def hide(
@@ -89,15 +89,13 @@ def hide(
     keys: EpochKeys,
     secrets: Sequence[bytes],
 ) -> MaskedContribution:
-    """Hide an update and prove its norm; of one that is too long, prove that of zeros, as a cheat.
+    """Mask an update and prove its norm; for an overlong one, a cheater proves that of zeros.
 
     Args:
-        rule: Of the proofs.
-        threshold: How many members rebuild the seeds of one that falls silent.
+        threshold: The number of members needed to rebuild the seeds of an unresponsive one.
         values: The update, int64[n_params].
-        sample_count: Training samples behind it.
-        place: Where it belongs.
-        keys: Of its author.
+        sample_count: The number of training samples.
+        keys: The author's keys.
         secrets: Randomness of the commitment and of the proof.
     """
     params, author, slot = params_of(rule), keys.node, place.slot
@@ -131,7 +129,7 @@ def hide(
 
 
 def _pledge(keys: EpochKeys, slot: int, threshold: int, payload: Digest) -> Pledge:
-    """Share all seeds of a slot among the members, and say what was shared."""
+    """Share all seeds of a slot among the members, and commit to the shares."""
     members = sorted([keys.node, *keys.pairs])
     own_seed, pairs = keys.own_seed(slot), keys.pair_seeds(slot)
     secrets = [own_seed, *(pairs[partner] for partner in members if partner != keys.node)]
@@ -165,16 +163,15 @@ def collected(
     state: ChainState,
     direction: Digest | None = None,
 ) -> tuple[CollectionCandidate, bytes]:
-    """What a leader proposes to open, and the masked sum.
+    """The collection that a leader proposes to unmask, and the masked sum.
 
     Args:
-        entries: Of the authors, sorted.
-        payloads: What each handed in, checked.
-        state: The chain.
+        entries: The authors' updates, sorted.
+        payloads: Their checked masked vectors.
         direction: SHA-256 of the direction that their proofs are about, if any.
 
     Raises:
-        Violation: The coalition does not hide updates.
+        Violation: The coalition does not mask updates.
     """
     rule, epoch = state.genesis.norm, epoch_of(state)
     if rule is None:
@@ -193,7 +190,7 @@ def collected(
 
 
 def check_masked_sum(rule: NormRule, candidate: CollectionCandidate, content: bytes) -> None:
-    """Check that a file is a masked sum; whose it is only its opening shows.
+    """Check that a file is a masked sum; only unmasking shows which updates it contains.
 
     Raises:
         Violation: ``BAD_PAYLOAD``.
@@ -205,7 +202,7 @@ def packet_of(pledge: Pledge, author: NodeId, keys: EpochKeys, slot: int) -> byt
     """The shares that an author dealt to the owner of some keys.
 
     Raises:
-        MaskingError: They are not what the author pledged, or not sealed to this hospital.
+        MaskingError: They are not what the author pledged, or not encrypted to this hospital.
     """
     members = sorted([keys.node, *keys.pairs])
     sealed, root = dict(pledge.packets).get(keys.node), keys.pairs.get(author)
@@ -219,7 +216,7 @@ def packet_of(pledge: Pledge, author: NodeId, keys: EpochKeys, slot: int) -> byt
 def holds_packets(
     candidate: CollectionCandidate, pledges: Sequence[bytes], keys: EpochKeys, slot: int
 ) -> bool:
-    """Whether this hospital can help to open a collection: all its packets are as pledged."""
+    """Whether this hospital can help to unmask a collection: all its packets are as pledged."""
     try:
         for entry, content in zip(candidate.updates, pledges, strict=True):
             if entry.author != keys.node:

@@ -1,10 +1,10 @@
 """The dispute that identifies a culprit when the sum of a collection cannot be recovered.
 
-1. Every author signs what a functional makes of its masks (`crypto.masking`).
-2. Once all have, every author shows what it had handed in, and the masked y of its proof.
-3. Where two contradict each other on a mask, its seed is shown.
-4. Where all this names nobody, two members back each other's false claim. Then a few pairs of
-   authors are drawn, and show their seeds.
+1. Every author signs the value of a functional on each of its masks (`crypto.masking`).
+2. Once all have, every author reveals its masked vector, and the masked y of its proof.
+3. If two authors contradict each other on a mask, its seed is revealed.
+4. If this identifies no culprit, two members back each other's false claim. A few pairs of authors
+   are then drawn at random, and reveal their seeds.
 
 The draw of step 4 derives from the values of step 2, which every author fixed before its proof and
 kept secret. A collection therefore has one draw, which cheaters can neither choose nor know when
@@ -46,17 +46,16 @@ Seeds = Mapping[PairName, SeedOpening]
 
 
 class Dispute:
-    """What one hospital knows of a sum that does not open."""
+    """One hospital's state in the dispute about a sum that could not be recovered."""
 
     def __init__(self, summed: CollectedSum, keys: EpochKeys | None) -> None:
-        """Begin with nothing said.
+        """Start without answers.
 
         Args:
-            summed: The sum.
-            keys: This hospital's; None where it has none.
+            keys: This hospital's keys; None if it has none.
         """
         self.due: frozenset[PairName] = frozenset()
-        """Pairs of authors that have to show their seed."""
+        """Pairs of authors that have to reveal their seed."""
         self._sum = summed
         self._keys = keys
         self._answers: dict[NodeId, AnswerMessage] = {}
@@ -65,10 +64,10 @@ class Dispute:
         self._shown: dict[str, Shown] = {}
         self._functionals: dict[NodeId, Functional] = {}
 
-    # What is said and shown
+    # Answers and revealed values
 
     def answer(self) -> Answer:
-        """What this hospital truthfully says of its masks."""
+        """This hospital's truthful claims about its masks."""
         keys = self._keys
         if keys is None:
             raise Violation("BAD_ANSWER", "an author of the collection", "one without keys")
@@ -80,11 +79,11 @@ class Dispute:
         return Answer(self._sum.collection.value, node, own, others)
 
     def hear(self, message: AnswerMessage) -> None:
-        """Take in what an author says; its signature was checked. The first answer stands.
+        """Add an author's answer, whose signature was checked. Only the first answer counts.
 
         Raises:
-            Violation: It is no answer about this sum, or comes once this hospital has shown its own
-                update: its author may know who is drawn.
+            Violation: It is not an answer about this sum, or it arrives after this hospital has
+                revealed its own update, when its author may know the draw.
         """
         answer, author = message.answer, message.answer.node
         if author not in self._sum.authors or answer.collection != self._sum.collection.value:
@@ -97,11 +96,11 @@ class Dispute:
         self._answers.setdefault(author, message)
 
     def see(self, author: NodeId, vectors: DisputeVectors) -> None:
-        """Take in what an author had handed in.
+        """Add the masked vector that an author had submitted.
 
         Raises:
-            Violation: It is something else.
-            ProofError: Its proof is none.
+            Violation: It is not the pledged one.
+            ProofError: Its proof is malformed.
         """
         if author not in self._sum.authors:
             raise Violation("BAD_ANSWER", "the masked update of an author", author)
@@ -110,36 +109,36 @@ class Dispute:
         self._vectors.setdefault(author, vectors)
 
     def take(self, pair: PairName, opening: SeedOpening) -> bool:
-        """Take in the seed of two authors; it counts if it is due, whenever it comes.
+        """Add the seed of two authors; it counts if it is due, whenever it arrives.
 
         Returns:
-            Whether it is, or may be still.
+            Whether it is due, or may still become due.
         """
         self._seeds[pair] = opening
         return pair in self.due or not self._shown
 
     def is_open(self, pair: PairName) -> bool:
-        """Whether the seed of two authors is here."""
+        """Whether the seed of two authors is known."""
         return pair in self._seeds
 
     def said_by(self, authors: Iterable[NodeId]) -> Mapping[NodeId, Answer]:
-        """What some authors have said, as far as it is here."""
+        """The answers received from some authors."""
         return {each: self._answers[each].answer for each in authors if each in self._answers}
 
     @property
     def unanswered(self) -> frozenset[NodeId]:
-        """Authors that have not said anything of their masks."""
+        """Authors that have not answered about their masks."""
         return frozenset(self._sum.authors) - self._answers.keys()
 
     @property
     def unseen(self) -> frozenset[NodeId]:
-        """Authors that have not shown what they handed in."""
+        """Authors that have not revealed their masked vector."""
         return frozenset(self._sum.authors) - self._vectors.keys()
 
-    # What follows
+    # Conclusions
 
     def judge(self, own: Mapping[NodeId, bytes], outside: Seeds) -> Blame:
-        """Say who is to blame, once all authors have said and shown everything.
+        """Identify the culprits, once all authors have answered and revealed everything.
 
         Args:
             own: The own seed of each author.
@@ -155,13 +154,13 @@ class Dispute:
         found = self._blamed(outside)
         if first:
             self.due = frozenset(found.closed if found.anybody else self._drawn())
-            found = self._blamed(outside)  # some may have come before they were due
+            found = self._blamed(outside)  # some may have arrived before they were due
         return found
 
     def evidence(
         self, found: Blame, own: Mapping[NodeId, bytes], outside: Seeds
     ) -> Iterator[Opening]:
-        """Yield what convicts those who are to blame; see `judge`."""
+        """Yield the evidence against the culprits; see `judge`."""
         block, files = self._sum.block, self._sum.files
         for name in found.masks:
             author = NodeId(name)
@@ -207,7 +206,7 @@ class Dispute:
         return blame(self._shown, self._sum.masked, seeds)
 
     def _drawn(self) -> tuple[PairName, ...]:
-        """The pairs that show their seeds because nobody could be named."""
+        """The pairs that reveal their seeds because no culprit was identified."""
         responses = {str(each): self._vectors[each].response for each in self._sum.authors}
         members, threshold = len(self._sum.members), self._sum.epoch.threshold
         return drawn_pairs(responses, self._sum.collection.value, members, threshold)

@@ -22,23 +22,23 @@ _FORMAT: Final = "tclearn/epoch-keys/v1"
 
 @dataclass(frozen=True, slots=True)
 class _Kept:
-    """All that the file holds."""
+    """The content of the file."""
 
     secret: Secret = field(repr=False)
-    """What the keys of the next epoch follow from."""
+    """The secret from which the keys of the next epoch derive."""
     number: int = 0
-    """Of the last epoch on the chain."""
+    """The number of the last epoch on the chain."""
     received: ReceivedKeys | None = None
-    """What others have sealed to this hospital for keys that are not agreed on yet."""
+    """The secrets that others sent to this hospital for keys that are not agreed on yet."""
     keys: EpochKeys | None = None
-    """The keys in force."""
+    """The current keys."""
 
 
 _KEPT = codec(_Kept)
 
 
 class KeptKeys(Guard):
-    """Keeps them, and follows the chain."""
+    """Stores the keys, and follows the chain."""
 
     def __init__(
         self,
@@ -51,13 +51,11 @@ class KeptKeys(Guard):
         """Open the file and read it; a new one begins with a first secret.
 
         Args:
-            path: Where it is.
-            node: The hospital.
             first: 32 secret bytes.
-            durable: Whether it waits for the disk.
+            durable: Whether writes are synced to disk.
 
         Raises:
-            StoreError: When another guard holds it, it is damaged, or it cannot be written.
+            StoreError: Another guard has locked it, it is damaged, or it cannot be written.
         """
         self._node = node
         self._kept = _Kept(first)
@@ -68,34 +66,34 @@ class KeptKeys(Guard):
 
     @property
     def secret(self) -> bytes:
-        """What all follows from that this hospital draws for the next epoch."""
+        """The secret from which this hospital derives everything for the next epoch."""
         return self._kept.secret
 
     @property
     def keys(self) -> EpochKeys | None:
-        """The keys in force; None where this hospital has none."""
+        """The current keys; None if this hospital has none."""
         return self._kept.keys
 
     def keep(self, received: ReceivedKeys) -> None:
-        """Keep what others have sealed to this hospital, before it says that it holds it.
+        """Store the secrets that others sent, before this hospital announces that it has them.
 
         Raises:
-            StoreError: When it cannot be kept.
+            StoreError: It cannot be stored.
         """
         self._write(replace(self._kept, received=received))
 
     def agreed(self, epoch: EpochCandidate) -> EpochKeys | None:
-        """The keys of an epoch, if this hospital has them and they are what is said of them."""
+        """The keys of an epoch, if this hospital has them and they match their commitments."""
         kept = self._kept
         if kept.received is None:
             return None
         return agreed_keys(self._node, epoch, kept.secret, kept.received)
 
     def follow(self, epoch: EpochCandidate) -> None:
-        """Take the keys of an epoch that is on the chain, and forget all before.
+        """Adopt the keys of an epoch that is on the chain, and erase all earlier ones.
 
         Raises:
-            StoreError: When it cannot be written.
+            StoreError: It cannot be written.
         """
         if self._kept.number >= epoch.number:
             return

@@ -9,7 +9,7 @@ Cards are signed. Their decryption keys derive from a secret that each epoch rep
 disk reveals no earlier epoch. A leader proposes the members whose commitments all match
 (`ledger.format.epoch`).
 
-Source: RFC 9180 with X-Wing for the sealing; docs/secure-aggregation.md, epochs.
+Source: RFC 9180 with X-Wing for the encryption; docs/secure-aggregation.md, epochs.
 """
 
 from collections.abc import Iterable, Mapping, Sequence, Set
@@ -40,30 +40,30 @@ _NAMED_LABEL: Final = "tclearn/epoch-files-name/v1"
 
 @dataclass(frozen=True, slots=True)
 class KeyCard:
-    """What a member shows of the keys that it makes in a slot."""
+    """A member's public contribution to the key exchange of a slot."""
 
     slot: int
     """The slot in which they are to be agreed on."""
     node: NodeId
-    """Whose card it is."""
+    """Its owner."""
     key: bytes
-    """What others seal to it: X-Wing's public key."""
+    """The X-Wing public key that others encrypt to."""
     part: Digest
     """SHA-256 of its part of the files key."""
     sealed: tuple[tuple[NodeId, bytes], ...] = ()
-    """By member, what it has sealed to that one."""
+    """The encrypted secrets for each member."""
     held: tuple[tuple[NodeId, Digest, Digest], ...] = ()
-    """By member: the commitment to the seeds of the pair, and the SHA-256 of that one's part."""
+    """By member: the commitment to the seeds of the pair, and the SHA-256 of that member's part."""
 
 
 @dataclass(frozen=True, slots=True)
 class KeyMessage(WireMessage):
-    """A card on its way."""
+    """A signed card."""
 
     card: KeyCard
     """The card."""
     signature: bytes
-    """Its owner's."""
+    """Its owner's signature."""
 
     purpose = Purpose.KEYS
     discloses = Disclosure.KEY_CARD
@@ -82,7 +82,7 @@ class KeyMessage(WireMessage):
 
 
 def card_fields(card: KeyCard, chain_id: Digest) -> list[Value]:
-    """What a member signs of its card, under `CARD_LABEL`."""
+    """The fields of a card that its owner signs, under `CARD_LABEL`."""
     sealed: list[Value] = [[node, each] for node, each in card.sealed]
     held: list[Value] = [list(each) for each in card.held]
     return [chain_id, card.slot, card.node, card.key, card.part, sealed, held]
@@ -90,10 +90,10 @@ def card_fields(card: KeyCard, chain_id: Digest) -> list[Value]:
 
 @dataclass(frozen=True, slots=True)
 class ReceivedKeys:
-    """What a hospital holds of the others' keys before they are agreed on. Secret."""
+    """The secrets that a hospital has received from the others, before the keys are agreed on."""
 
     slot: int
-    """The slot in which they are to be."""
+    """The slot in which they are to be agreed on."""
     roots: Mapping[NodeId, bytes] = field(repr=False)
     """By member, the root that both have."""
     parts: Mapping[NodeId, bytes] = field(repr=False)
@@ -112,15 +112,13 @@ class KeyExchange:
         members: Iterable[NodeId],
         secret: bytes,
     ) -> None:
-        """Know nobody's card yet.
+        """Start without cards.
 
         Args:
-            node: The hospital.
-            chain_id: The coalition.
             slot: The slot in which the keys are to be agreed on.
-            slot_count: Slots for which they are to serve.
-            members: Who may have them.
-            secret: What all that this hospital draws follows from: 32 bytes, others in each epoch.
+            slot_count: The number of slots for which they are valid.
+            members: The hospitals that may have them.
+            secret: 32 bytes, fresh in each epoch, from which this hospital derives everything.
         """
         self._node, self._chain_id, self._slot = node, chain_id, slot
         self._slot_count = slot_count
@@ -135,29 +133,29 @@ class KeyExchange:
 
     @property
     def received(self) -> ReceivedKeys:
-        """What it holds by now: on the disk before a card says so."""
+        """The secrets received so far; they must be on disk before a card announces them."""
         return ReceivedKeys(self._slot, dict(self._roots), dict(self._parts))
 
     def knows(self, members: Set[NodeId]) -> bool:
-        """Whether these have shown their keys."""
+        """Whether these members have published their keys."""
         return members <= self._cards.keys()
 
     def holds(self, members: Set[NodeId]) -> bool:
-        """Whether it has what it needs of these."""
+        """Whether it has received the secrets of these members."""
         return members <= self._roots.keys()
 
     def card(self) -> KeyCard:
-        """What it shows by now."""
+        """Its current card."""
         held = tuple((each, *names) for each, names in sorted(self._held.items()))
         part, key = sha256(self._parts[self._node]), self._key.public_key.raw
         return KeyCard(self._slot, self._node, key, part, tuple(sorted(self._sealed.items())), held)
 
     def take(self, card: KeyCard) -> None:
-        """Take in another member's card, whose signature was checked.
+        """Add another member's card, whose signature was checked.
 
         Raises:
-            Violation: ``BAD_EPOCH``: it is no card of this exchange, or of another key than before.
-            ChannelError: Its key is none, or what it seals does not open.
+            Violation: ``BAD_EPOCH``: it is not a card of this exchange, or its key has changed.
+            ChannelError: Its key is malformed, or its secrets fail to decrypt.
         """
         author = card.node
         known = self._cards.get(author)
@@ -177,7 +175,7 @@ class KeyExchange:
             self._open(author, sealed, card.part)
 
     def _open(self, author: NodeId, sealed: bytes, part: Digest) -> None:
-        """Take in what another member has sealed to this one."""
+        """Decrypt the secrets that another member has sent to this one."""
         body = open_sealed(self._key, self._info(author, self._node), sealed)
         given, root = body[:DIGEST_SIZE], body[DIGEST_SIZE:]
         if self._node < author:
@@ -188,7 +186,7 @@ class KeyExchange:
         self._held[author] = seed_commitment(root, self._slot_count), part
 
     def agreeing(self) -> Sequence[tuple[NodeId, NodeId]]:
-        """The pairs of members, sorted, who hold the same of each other."""
+        """The pairs of members whose commitments match, sorted."""
         cards = {**self._cards, self._node: self.card()}
         held = {node: {each: rest for each, *rest in card.held} for node, card in cards.items()}
         return [
@@ -202,11 +200,11 @@ class KeyExchange:
         ]
 
     def candidate(self, number: int, members: Iterable[NodeId]) -> EpochCandidate:
-        """What is put to the vote.
+        """The epoch that is put to the vote.
 
         Args:
-            number: Of the epoch.
-            members: Every two of whom hold the same of each other; this hospital is among them.
+            number: The number of the epoch.
+            members: Members whose commitments all match pairwise, including this hospital.
         """
         members = tuple(sorted(members))
         cards = {**self._cards, self._node: self.card()}
@@ -223,25 +221,24 @@ class KeyExchange:
 
 
 def next_secret(secret: bytes, slot: int) -> bytes:
-    """What takes the place of a hospital's secret once keys were agreed on: no way leads back."""
+    """The secret that replaces a hospital's current one after agreement; this is one-way."""
     return derived(secret, _DRAWN_LABEL, slot, "next")
 
 
 def files_key(slot: int, parts: Mapping[NodeId, bytes], members: Iterable[NodeId]) -> Digest:
-    """The key for the files of an epoch: nobody knows it who lacks one member's part."""
+    """The key for the files of an epoch; computing it needs the part of every member."""
     return digest(_FILES_LABEL, [slot, *(parts[each] for each in sorted(members))])
 
 
 def agreed_keys(
     node: NodeId, epoch: EpochCandidate, secret: bytes, received: ReceivedKeys
 ) -> EpochKeys | None:
-    """The keys of an epoch, as one hospital holds them; None if the chain says others.
+    """One hospital's keys of an epoch; None if they do not match the chain.
 
     Args:
-        node: The hospital.
-        epoch: What the chain says.
-        secret: What the hospital had when it made them.
-        received: What it holds of the others'.
+        epoch: The epoch as the chain records it.
+        secret: The hospital's secret during the exchange.
+        received: The secrets from the other members.
     """
     others = [each for each in epoch.members if each != node]
     slot, held = epoch.since - 1, set(others) <= received.roots.keys()

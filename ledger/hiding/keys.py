@@ -15,7 +15,7 @@ _SLOT_LABEL = "tclearn/mask-own-seed/v1"
 _DEALING_LABEL = "tclearn/mask-dealing/v1"
 
 Secret = Annotated[bytes, range(DIGEST_SIZE, DIGEST_SIZE + 1)]
-"""32 bytes that nobody else may have."""
+"""32 secret bytes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,22 +25,22 @@ class EpochKeys:
     node: NodeId
     """The hospital."""
     since: Positive
-    """The first slot for which they serve."""
+    """The first slot for which they are valid."""
     slot_count: Positive
-    """For how many."""
+    """The number of slots for which they are valid."""
     own: Secret = field(repr=False)
     """Its own root."""
     pairs: Annotated[Mapping[NodeId, Secret], range(1, MEMBERS_MAX)] = field(repr=False)
     """By each other member, the root that both have."""
     files: Secret = field(repr=False)
-    """What the members of the epoch seal files with."""
+    """The key with which the members of the epoch encrypt files."""
 
     def own_seed(self, slot: int) -> bytes:
         """Its own seed of a slot: the same after a crash."""
         return derived(self.own, _SLOT_LABEL, slot)
 
     def dealing_seed(self, slot: int) -> bytes:
-        """What the shares of a slot are drawn from."""
+        """The seed of the shares of a slot."""
         return derived(self.own, _DEALING_LABEL, slot)
 
     def pair_seeds(self, slot: int) -> Mapping[NodeId, bytes]:
@@ -52,5 +52,5 @@ class EpochKeys:
         }
 
     def opening(self, partner: NodeId, slot: int) -> SeedOpening:
-        """The seed with a partner, as it is shown to everybody."""
+        """The seed shared with a partner, in the form in which it is revealed."""
         return open_seed(self.pairs[partner], slot - self.since + 1, self.slot_count)

@@ -13,7 +13,7 @@ from ..wire import Checks, Disclosure, Purpose, WireMessage
 
 @dataclass(frozen=True, slots=True)
 class CollectionFiles:
-    """What lies beside the ledger of a collection."""
+    """The off-chain files of a collection."""
 
     masked: bytes = field(repr=False)
     """The masked sum."""
@@ -24,16 +24,16 @@ class CollectionFiles:
 
     @property
     def commitments(self) -> list[bytes]:
-        """Those of the authors, in their order."""
+        """The commitments of the authors, in their order."""
         return [decode_proof_file(self.proofs[each]).commitment for each in sorted(self.proofs)]
 
 
 @dataclass(frozen=True, slots=True)
 class DisputeVectors:
-    """What an author shows in a dispute."""
+    """The vectors that an author reveals in a dispute."""
 
     payload: bytes = field(repr=False)
-    """What it had handed in to the leader."""
+    """The masked vector that it submitted to the leader."""
     response: bytes = field(repr=False)
     """The masked y of its proof."""
 
@@ -42,21 +42,21 @@ class DisputeVectors:
 class SeedMessage(WireMessage):
     """Seeds, shares and masked vectors of a collection. Not signed: each was committed to.
 
-    Shown only of a collection that is on the sender's ledger.
+    They are revealed only for a collection that is on the sender's ledger.
     """
 
     slot: int
     """The open slot: the one after the collection."""
     author: NodeId
-    """Who shows them."""
+    """The sender."""
     own_seed: bytes = b""
-    """Its own seed; empty where it shows others'."""
+    """Its own seed; empty if it reveals those of others."""
     pairs: tuple[tuple[NodeId, SeedOpening], ...] = ()
     """By partner, the seed that both have."""
     shares: tuple[tuple[NodeId, int, bytes], ...] = ()
-    """Its shares of the secrets of silent authors: author, number of the secret, share."""
+    """Its shares of the secrets of unresponsive authors: author, number of the secret, share."""
     vectors: DisputeVectors | None = None
-    """Its own hidden update, once all authors have said what they know of their masks."""
+    """Its own masked update, once all authors have answered about their masks."""
 
     purpose = Purpose.OPENING
     discloses = Disclosure.SEEDS
@@ -76,21 +76,21 @@ class SeedMessage(WireMessage):
 
 @dataclass(frozen=True, slots=True)
 class AnswerMessage(WireMessage):
-    """What an author says of its masks once a sum did not open."""
+    """An author's claims about its masks, after a sum could not be recovered."""
 
     slot: int
     """The open slot: the one after the collection."""
     answer: Answer
-    """What it says."""
+    """The claims."""
     signature: bytes
-    """Its own, over the answer."""
+    """Its signature over the answer."""
 
     purpose = Purpose.OPENING
     discloses = Disclosure.NOTHING
 
     @property
     def author(self) -> NodeId:
-        """Who signed it."""
+        """Its signer."""
         return self.answer.node
 
     @property

@@ -27,21 +27,21 @@ from .summed import CollectedSum
 
 
 class CollectionOpening:
-    """What one hospital knows of the opening of one collection."""
+    """One hospital's state in the unmasking of one collection."""
 
     def __init__(self, summed: CollectedSum, keys: EpochKeys | None) -> None:
-        """Begin with nothing shown.
+        """Start without revealed seeds.
 
         Args:
             summed: The collection.
-            keys: This hospital's; None where it has none.
+            keys: This hospital's keys; None if it has none.
         """
         self.total: bytes | None = None
-        """The sum of the updates, once it is open: a total file."""
+        """The sum of the updates, once it is recovered: a total file."""
         self.failed = False
-        """Whether all seeds are here, and what comes out is not what was proven."""
+        """Whether all seeds are known, and the result differs from the proven sum."""
         self.dispute = Dispute(summed, keys)
-        """What is said about it then."""
+        """The dispute that follows a failure."""
         self.summed = summed
         """The collection."""
         self._keys = keys
@@ -50,10 +50,10 @@ class CollectionOpening:
         self._shares: dict[tuple[NodeId, int], dict[NodeId, bytes]] = {}
         self._false_shares: dict[NodeId, FalseShares] = {}
 
-    # What this hospital shows
+    # Values that this hospital reveals
 
     def seeds(self) -> SeedMessage | None:
-        """What it shows of itself; None where its update is not in the sum."""
+        """The seeds that it reveals; None if its update is not in the sum."""
         slot, keys = self.summed.slot, self._keys
         if keys is None or keys.node not in self.summed.authors:
             return None
@@ -61,7 +61,7 @@ class CollectionOpening:
         return SeedMessage(slot + 1, keys.node, keys.own_seed(slot), pairs)
 
     def due_seeds(self) -> SeedMessage | None:
-        """The seeds that a dispute asks of it and that nobody has shown; None if there are none."""
+        """Its seeds that a dispute requires and that are not yet revealed; None if none."""
         slot, keys = self.summed.slot, self._keys
         if keys is None:
             return None
@@ -72,7 +72,7 @@ class CollectionOpening:
         return SeedMessage(slot + 1, node, pairs=pairs) if pairs else None
 
     def shares(self) -> SeedMessage | None:
-        """Its shares of what silent authors have not shown; None where nobody is silent."""
+        """Its shares of the missing seeds of unresponsive authors; None if there are none."""
         found: list[tuple[NodeId, int, bytes]] = []
         keys, slot = self._keys, self.summed.slot
         if keys is None:
@@ -84,17 +84,17 @@ class CollectionOpening:
             try:
                 body = packet_of(self.summed.pledge(author), author, keys, slot)
             except MaskingError:
-                continue  # others voted for the collection, who have theirs
+                continue  # the hospitals that voted for the collection have their shares
             shares = shares_in(body)
             found += [(author, number, shares[number]) for number in closed]
         message = SeedMessage(slot + 1, keys.node, shares=tuple(found))
         return message if found else None
 
-    # What others show
+    # Values that others reveal
 
     @property
     def closed(self) -> frozenset[NodeId]:
-        """Authors of whom a seed is missing."""
+        """Authors with a missing seed."""
         return frozenset(
             author
             for author in self.summed.authors
@@ -102,11 +102,11 @@ class CollectionOpening:
         )
 
     def take(self, message: SeedMessage) -> None:
-        """Take in what somebody shows; open the sum once it suffices.
+        """Add revealed values; recover the sum once they suffice.
 
         Raises:
-            MaskingError: Something is not what was committed to, or not due; the rest is kept.
-            Violation: What an author says that it had handed in is something else.
+            MaskingError: A value does not match its commitment, or is not due; the others are kept.
+            Violation: An author's revealed vector is not the one that it submitted.
         """
         author, slot = message.author, self.summed.slot
         for holder_of, number, share in message.shares:
@@ -143,7 +143,7 @@ class CollectionOpening:
             self._rebuild(author, number, shares)
 
     def _rebuild(self, author: NodeId, number: int, shares: Mapping[NodeId, bytes]) -> None:
-        """Open a seed of a silent author; if it is another than it pledged, that is its fault."""
+        """Rebuild a seed of an unresponsive author; a mismatch with its pledge is its fault."""
         summed = self.summed
         place = (summed.epoch.said, author, summed.slot)
         try:
@@ -159,9 +159,9 @@ class CollectionOpening:
             self._take_pair(author, summed.partners(author)[number - 1], found)
 
     def _needed(self, author: NodeId) -> tuple[int, ...]:
-        """The numbers of the secrets of an author that may be opened.
+        """The numbers of the secrets of an author that may be revealed.
 
-        With another author only where a dispute asks for it.
+        A seed shared with another author is included only if a dispute requires it.
         """
         partners, due = self.summed.partners(author), self.dispute.due
         open_with = {
@@ -171,7 +171,7 @@ class CollectionOpening:
         return (OWN, *(1 + at for at, each in enumerate(partners) if each in open_with))
 
     def _is_open(self, author: NodeId, number: int) -> bool:
-        """Whether a secret of an author is here."""
+        """Whether a secret of an author is known."""
         if number == OWN:
             return author in self._own
         pair = pair_of(author, self.summed.partners(author)[number - 1])
@@ -196,16 +196,16 @@ class CollectionOpening:
         else:
             self.total = total
 
-    # Who is to blame
+    # Blame
 
     def judge(self) -> Blame | None:
-        """Who spoiled the sum; None before all authors have said and shown everything."""
+        """The members that corrupted the sum; None until all authors have revealed everything."""
         if not self.failed or self.dispute.unanswered or self.dispute.unseen:
             return None
         return self.dispute.judge(self._own, self._pairs)
 
     def evidence(self, found: Blame | None) -> Iterator[Opening]:
-        """Yield what convicts who spoiled the sum, and who dealt shares of other seeds."""
+        """Yield evidence against members that corrupted the sum or dealt false shares."""
         yield from self._false_shares.values()
         if found is not None:
             yield from self.dispute.evidence(found, self._own, self._pairs)

@@ -16,22 +16,22 @@ from .messages import CollectionFiles
 
 @dataclass(frozen=True, slots=True)
 class CollectedSum:
-    """A collection, with all that everybody knows of it."""
+    """A collection with its public data."""
 
     block: Block
-    """Its record, for evidence."""
+    """Its block, for evidence."""
     collection: OpenCollection
-    """What it says."""
+    """Its content."""
     files: CollectionFiles
-    """What lies beside it."""
+    """Its off-chain files."""
     norm: NormRule
-    """How norms are proven."""
+    """The rule of the norm proofs."""
     epoch: Epoch
-    """The keys that hide updates."""
+    """The keys that mask updates."""
 
     @property
     def members(self) -> tuple[NodeId, ...]:
-        """Who has these keys, sorted."""
+        """The members that have these keys, sorted."""
         return self.epoch.said.members
 
     @property
@@ -41,7 +41,7 @@ class CollectedSum:
 
     @property
     def authors(self) -> tuple[NodeId, ...]:
-        """Whose updates are in the sum, sorted."""
+        """The authors of the updates in the sum, sorted."""
         return tuple(entry.author for entry in self.collection.candidate.updates)
 
     @property
@@ -59,9 +59,9 @@ class CollectedSum:
         return words
 
     def partners(self, author: NodeId) -> tuple[NodeId, ...]:
-        """With whom an author has seeds, in the order of their numbers."""
+        """The members that share seeds with an author, in the order of their numbers."""
         return tuple(each for each in self.members if each != author)
 
     def pledge(self, author: NodeId) -> Pledge:
-        """What an author had pledged."""
+        """The pledge of an author."""
         return decode_pledge(self.files.pledges[author])

@@ -1,7 +1,7 @@
 """Content-addressed files off the chain: ``sha256/ab/<hex>``, verified at every read.
 
 A blob is written to a temporary file, flushed, made read-only and renamed, so that a name never
-stands for half a content. Blobs are only ever added.
+refers to partial content. Blobs are only ever added.
 
 A store may be encrypted (`crypto.sealed_file`), which a file named ``sealed`` indicates. The keys
 are stored next to it, the newest last, so a run can be passed on without them. New files use the
@@ -27,7 +27,7 @@ _CHUNK_SIZE = 1024 * 1024
 
 
 KEY_FILE = "files.key"
-"""The keys of a sealed store, beside its directory: 32 bytes each."""
+"""The keys of an encrypted store, next to its directory: 32 bytes each."""
 KEY_COUNT_MAX = 100_000
 """Keys of a store."""
 _SEALED_FILE = "sealed"
@@ -37,7 +37,7 @@ class BlobStore:
     """Blobs under one directory."""
 
     def __init__(self, directory: Path, *, with_key: bool = True) -> None:
-        """Use the keys of a sealed store, if they are there.
+        """Use the keys of an encrypted store, if they are present.
 
         Args:
             directory: The store.
@@ -52,21 +52,21 @@ class BlobStore:
 
     @property
     def locked(self) -> bool:
-        """Whether it is sealed, and its keys are not here."""
+        """Whether it is encrypted, and its keys are missing."""
         return self.sealed and self._key is None
 
     def seal(self, key: bytes) -> None:
-        """Seal new files with this key from now on, if the store is sealed at all.
+        """Encrypt new files with this key, if the store is encrypted.
 
         Raises:
-            StoreError: When the key cannot be kept beside the store.
+            StoreError: The key cannot be written next to the store.
         """
         if key != self._key and not self.locked and self.sealed:
             add_key(self._directory, key)
             self._keys, self._key = _keys_beside(self._directory), key
 
     def path(self, name: Digest) -> Path:
-        """Where the blob of this digest is or would be."""
+        """The path of the blob with this digest, whether or not it exists."""
         text = name.hex()
         return self._root / text[:2] / text
 
@@ -74,7 +74,7 @@ class BlobStore:
         """Keep ``content`` and return its digest; it is on the disk when this returns.
 
         Raises:
-            StoreError: When it cannot be written.
+            StoreError: It cannot be written.
         """
         name = sha256(content)
         path = self.path(name)
@@ -93,7 +93,7 @@ class BlobStore:
         """The content of a blob, checked against its name.
 
         Raises:
-            BlobError: When it is missing, unreadable, too large or not what its name says.
+            BlobError: It is missing, unreadable or too large, or does not match its name.
         """
         path = self.path(name)
         try:
@@ -111,7 +111,7 @@ class BlobStore:
         return content
 
     def _open(self, name: Digest, sealed: bytes) -> bytes:
-        """Open a file with the key that opens it; others may have got newer ones meanwhile."""
+        """Decrypt a file with the matching key; other writers may have added newer keys."""
         known = self._keys
         for key in reversed(known):
             with suppress(SealedFileError):
@@ -133,10 +133,10 @@ class BlobStore:
             ) from None
 
     def digest(self, path: Path) -> Digest:
-        """SHA-256 of what a file of the store holds.
+        """SHA-256 of the content of a file of the store.
 
         Raises:
-            BlobError: When it cannot be read, is too large, or does not open.
+            BlobError: It cannot be read, is too large, or fails to decrypt.
         """
         name = named_digest(path)
         return file_digest(path) if not self.sealed or name is None else sha256(self.get(name))
@@ -146,7 +146,7 @@ class BlobStore:
         return (path for path in self._found() if named_digest(path) is not None)
 
     def strays(self) -> Iterator[Path]:
-        """Yield what lies in the store and is no file of it, sorted."""
+        """Yield the foreign files in the store, sorted."""
         for path in self._found():
             if named_digest(path.with_name(without_leftover(path.name))) is None:
                 yield path
@@ -157,10 +157,10 @@ class BlobStore:
 
 
 def seal_store(directory: Path, key: bytes) -> None:
-    """Have a store that is still empty seal what it gets; its key lies beside it from now on.
+    """Make an empty store encrypt its files; its key is stored next to it.
 
     Raises:
-        StoreError: When that cannot be written.
+        StoreError: That cannot be written.
     """
     add_key(directory, key)
     try:
@@ -171,10 +171,10 @@ def seal_store(directory: Path, key: bytes) -> None:
 
 
 def add_key(directory: Path, key: bytes) -> None:
-    """Keep one more key beside a store.
+    """Store one more key next to a store.
 
     Raises:
-        StoreError: When it cannot be written.
+        StoreError: It cannot be written.
     """
     known = _keys_beside(directory)
     if key in known:
@@ -188,7 +188,7 @@ def add_key(directory: Path, key: bytes) -> None:
 
 
 def _keys_beside(directory: Path) -> tuple[bytes, ...]:
-    """The keys of a store, from the first; none where the file is missing or damaged."""
+    """The keys of a store, from the first; none if the file is missing or damaged."""
     try:
         keys = read_regular(directory.parent / KEY_FILE, KEY_SIZE * KEY_COUNT_MAX)
     except OSError:
@@ -211,7 +211,7 @@ def file_digest(path: Path) -> Digest:
     """SHA-256 of a file, read in pieces.
 
     Raises:
-        BlobError: When it cannot be read or is too large.
+        BlobError: It cannot be read or is too large.
     """
     state = hashlib.sha256()
     try:

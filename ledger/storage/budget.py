@@ -35,7 +35,8 @@ class _Booking:
     slot: int
     update: Digest
     patients: _Bitmaps | None = None
-    """By block, a bit for each patient it was trained on; None for those of the booking before."""
+    """By block, a bit for each patient it was trained on; None for those of the previous booking.
+    """
 
 
 _BOOKING = codec(_Booking)
@@ -48,7 +49,7 @@ class BudgetBook(Guard):
         """Open the file and read it; see `SignState`.
 
         Raises:
-            StoreError: When another guard holds it, it is damaged, or it cannot be written.
+            StoreError: Another guard holds it, it is damaged, or it cannot be written.
         """
         self._bookings: dict[tuple[int, Digest], _Booking] = {}
         self._last: _Bitmaps = ()
@@ -72,7 +73,7 @@ class BudgetBook(Guard):
         The same update again, as after a crash, costs nothing.
 
         Raises:
-            StoreError: When it could not be put on the disk; the update must not be sent then.
+            StoreError: It could not be written to disk; the update must not be sent then.
         """
         self._journal.check_open()
         if (slot, update) in self._bookings:

@@ -1,8 +1,8 @@
-"""The one reader of framed records: of the segments of a ledger, and of the guards beside them.
+"""The only reader of framed records: of the segments of a ledger, and of its guard files.
 
-A file of records is written at its end only, each time with one call, and flushed. A crash leaves
-the beginning of what was written last: a torn tail. Everything else that is no record is an error.
-Source: docs/ledger-format.md.
+A file of records is written at its end only, each time with one call, and flushed. A crash leaves a
+prefix of the last write: a torn tail. Any other bytes that are not a record are an error. Source:
+docs/ledger-format.md.
 """
 
 import os
@@ -19,28 +19,28 @@ from .tail import check_length_field
 
 @dataclass(frozen=True, slots=True)
 class StoredRecord:
-    """One record as it stands in a file."""
+    """One record as it is stored in a file."""
 
     file: Path
     """The file."""
     offset: int
-    """Where the record starts in it, in bytes."""
+    """The offset of the record in it, in bytes."""
     payload: bytes
     """The payload, its checksum verified."""
 
 
 @dataclass(frozen=True, slots=True)
 class TornTail:
-    """Bytes at the end of a file that are what a crash leaves of one write."""
+    """The incomplete last write that a crash left at the end of a file."""
 
     file: Path
     """The file."""
     offset: int
-    """Where the unfinished record starts."""
+    """The offset of the unfinished record."""
     size_bytes: int
-    """How many bytes of it there are."""
+    """Its number of bytes."""
     damaged: bool = False
-    """Whether they are not even the beginning of a record: what was not written reads as zeros."""
+    """Whether they are not even the beginning of a record: unwritten blocks read as zeros."""
 
 
 class ReadError(Violation):
@@ -53,12 +53,12 @@ class ReadError(Violation):
 
     @property
     def offset(self) -> int:
-        """Where in the file, in bytes."""
+        """The offset in the file, in bytes."""
         return int(self.args[4])
 
 
 def read_frames(path: Path, *, last: bool = True) -> Iterator[StoredRecord | TornTail]:
-    """Yield the records of one file in order, whatever they are; a torn tail comes last.
+    """Yield the records of one file in order, without decoding them; a torn tail comes last.
 
     Memory holds one record at a time.
 
@@ -68,7 +68,7 @@ def read_frames(path: Path, *, last: bool = True) -> Iterator[StoredRecord | Tor
 
     Raises:
         ReadError: At the first byte that is neither a record nor the beginning of the last one.
-        StoreError: When it cannot be read.
+        StoreError: It cannot be read.
     """
     try:
         with open_regular(path) as file:

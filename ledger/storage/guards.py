@@ -37,7 +37,7 @@ from .journal import CONTENT_SIZE_MAX, Journal, decoded
 from .stores import MemoryJournal
 
 ENTRY_COUNT_MAX = 10_000
-"""Statements, or origins, that a guard holds; slots that are decided are to be forgotten."""
+"""The most statements, or origins, in a guard; decided slots must be forgotten."""
 
 _PREIMAGE_LABEL = "tclearn/signstate/v1"
 _SIGN_FORMAT = "tclearn/signstate/v1"
@@ -46,7 +46,7 @@ _WITNESS_FORMAT = "tclearn/witness/v1"
 
 @dataclass(frozen=True, slots=True)
 class _Floor:
-    """What was signed in the slots below this one is forgotten."""
+    """Signatures of the slots below this one are forgotten."""
 
     floor: int
 
@@ -74,16 +74,16 @@ class _Said:
 
 @dataclass(frozen=True, slots=True)
 class _Proposed:
-    """What statements of a slot are about."""
+    """The proposal that the statements of a slot refer to."""
 
     slot: int
     proposal: Annotated[bytes, range(1, CONTENT_SIZE_MAX + 1)]
-    """As whoever signs them writes it; nothing here reads it."""
+    """Its encoding by the signer; opaque here."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Seen:
-    """The head of a log that was cosigned last."""
+    """The checkpoint of a log that was cosigned last."""
 
     origin: str
     size: int
@@ -95,11 +95,11 @@ _PROPOSED = codec(_Proposed)
 
 
 class ConflictError(LedgerError):
-    """The node was asked to sign what contradicts, or may contradict, what it signed before."""
+    """The node was asked to sign something that may contradict an earlier signature."""
 
 
 class Guard:
-    """What all guards share: they hold a file until they are closed."""
+    """The base of all guards: they lock a file until they are closed."""
 
     def __init__(self, path: Path | MemoryJournal, kind: str, *, durable: bool) -> None:
         self._journal: Journal | MemoryJournal
@@ -127,21 +127,21 @@ class Guard:
 class SignState(Guard):
     """The sign-state guard of one node. Use as a context manager; there is one at a time.
 
-    After any error but `ConflictError` while writing, it is closed: what the disk holds is known
-    only after opening it again.
+    After any error but `ConflictError` while writing, it is closed: the state on disk is known only
+    after opening it again.
     """
 
     def __init__(self, path: Path | MemoryJournal, *, durable: bool = True) -> None:
         """Open the file and read it; it is made if it does not exist.
 
         Args:
-            path: The file; beside it stand its lock and, while it is replaced, its new content. Or
-                a journal in memory.
+            path: The file, or a journal in memory. Its lock and, during replacement, its new
+                content are next to it.
             durable: Whether each record is flushed to the disk. A simulation that is not killed
                 may do without.
 
         Raises:
-            StoreError: When another guard holds it, it is damaged, or it cannot be written.
+            StoreError: Another guard has locked it, it is damaged, or it cannot be written.
         """
         self._signed: dict[tuple[int, str], _Signature] = {}
         self._said: dict[int, dict[Digest, _Said]] = {}
@@ -162,14 +162,14 @@ class SignState(Guard):
 
         Args:
             slot: The slot of the statement.
-            kind: What is unique in a slot, such as ``update``.
+            kind: The kind of statement that is unique in a slot, such as ``update``.
             preimage: The bytes that the signature covers.
             sign: Makes the signature; called only if there is none.
 
         Raises:
-            ConflictError: When the node signed another statement of this kind in this slot, or has
+            ConflictError: The node signed another statement of this kind in this slot, or has
                 forgotten the slot.
-            StoreError: When the signature could not be put on the disk; it is then not released.
+            StoreError: The signature could not be written to disk; it is then not released.
             Violation: ``BAD_SCHEMA`` when the slot, the kind or the signature breaks a limit.
         """
         self._journal.check_open()
@@ -197,14 +197,13 @@ class SignState(Guard):
         """The signature of a statement: the stored one, or a new one that is on the disk by now.
 
         Args:
-            statement: What the node says.
             preimage: The bytes that the signature covers.
             sign: Makes the signature; called only if there is none.
 
         Raises:
-            ConflictError: When it contradicts what the node said in the slot before, or the node
-                has forgotten the slot.
-            StoreError: When the signature could not be put on the disk; it is then not released.
+            ConflictError: It contradicts an earlier statement of the slot, or the node has
+                forgotten the slot.
+            StoreError: The signature could not be written to disk; it is then not released.
             Violation: ``BAD_SCHEMA`` when the statement or the signature breaks a limit.
         """
         self._journal.check_open()
@@ -233,23 +232,23 @@ class SignState(Guard):
         return made.signature
 
     def keep_proposal(self, slot: int, proposal: bytes) -> None:
-        """Have the disk hold what a slot is about before it holds the next statement.
+        """Write the proposal of a slot to disk before the next statement.
 
-        Whoever votes for something must be able to show it after a crash of all who know it.
+        A voter must be able to produce the proposal even if all nodes that know it crash.
 
         Raises:
-            ConflictError: When the node has forgotten the slot.
+            ConflictError: The node has forgotten the slot.
             Violation: ``BAD_SCHEMA`` when the slot or the proposal breaks a limit.
         """
         self._check_floor(slot, "proposal")
         self._proposed.setdefault(_PROPOSED.read({"slot": slot, "proposal": proposal}), False)
 
     def proposals(self, slot: int) -> Sequence[bytes]:
-        """What was kept for a slot, in that order."""
+        """The stored proposals of a slot, in order."""
         return [each.proposal for each in self._proposed if each.slot == slot]
 
     def said(self, slot: int) -> Sequence[tuple[Statement, bytes]]:
-        """What this node said in a slot, in that order, with the signatures."""
+        """This node's statements in a slot, in order, with their signatures."""
         return [(each.statement, each.signature) for each in self._said.get(slot, {}).values()]
 
     def _check_floor(self, slot: int, kind: str) -> None:
@@ -266,10 +265,10 @@ class SignState(Guard):
         return len(self._signed) + len(self._proposed) + sum(map(len, self._said.values()))
 
     def forget_before(self, slot: int) -> None:
-        """Never sign again in slots below this one, and drop what was signed there.
+        """Never sign again in slots below this one, and drop their signatures.
 
         Raises:
-            StoreError: When it could not be put on the disk.
+            StoreError: It could not be written to disk.
         """
         self._journal.check_open()
         if INTEGER.read_as("slot", slot) <= self._floor:
@@ -283,7 +282,7 @@ class SignState(Guard):
         """Drop the records of forgotten slots from the file, too.
 
         Raises:
-            StoreError: When it could not be written.
+            StoreError: It could not be written.
         """
         self._journal.check_open()
         with self._journal.changing():
@@ -337,7 +336,7 @@ class SignState(Guard):
 
 
 class WitnessState(Guard):
-    """What a witness has cosigned: the size and root it last saw of each log.
+    """The size and root of each log that a witness has last cosigned.
 
     As `SignState`, it is closed by any error while writing.
     """
@@ -346,7 +345,7 @@ class WitnessState(Guard):
         """Open the file and read it; see `SignState`.
 
         Raises:
-            StoreError: When another guard holds it, it is damaged, or it cannot be written.
+            StoreError: Another guard has locked it, it is damaged, or it cannot be written.
         """
         self._seen: dict[str, _Seen] = {}
         super().__init__(path, _WITNESS_FORMAT, durable=durable)
@@ -355,19 +354,19 @@ class WitnessState(Guard):
             self._journal.rewrite(self._records())
 
     def latest(self, origin: str) -> tuple[int, Digest] | None:
-        """The size and root last cosigned for a log: where a proof of consistency must begin."""
+        """The size and root last cosigned for a log: the start of a consistency proof."""
         seen = self._seen.get(origin)
         return None if seen is None else (seen.size, seen.root)
 
     def advance(self, origin: str, size: int, root: Digest) -> None:
         """Note a checkpoint before its cosignature is released.
 
-        The caller has checked that it is consistent with `latest`; this refuses what no proof can
-        make right. The same checkpoint again is fine.
+        The caller has checked that it is consistent with `latest`; this refuses checkpoints that no
+        proof can justify. The same checkpoint may be repeated.
 
         Raises:
-            ConflictError: When the log got smaller, or has another root at the same size.
-            StoreError: When it could not be put on the disk; the cosignature is not to be released.
+            ConflictError: The log got smaller, or has another root at the same size.
+            StoreError: It could not be written to disk; the cosignature must not be released.
             Violation: ``BAD_SCHEMA`` when the origin, the size or the root breaks a limit.
         """
         self._journal.check_open()
@@ -401,13 +400,13 @@ class WitnessState(Guard):
 
 
 def cosigned_heads(path: Path) -> Mapping[str, int]:
-    """The size of the last head of each log that a witness cosigned, as its guard has it.
+    """The size of the last checkpoint of each log that a witness cosigned, from its guard.
 
-    Whoever has the file can write it: nobody is convicted by it.
+    The file is unsigned, so it convicts no hospital.
 
     Raises:
-        StoreError: When it cannot be read.
-        Violation: When it is damaged.
+        StoreError: It cannot be read.
+        Violation: It is damaged.
     """
     sizes: dict[str, int] = {}
     for record in islice(read_frames(path), 1, None):
@@ -418,7 +417,7 @@ def cosigned_heads(path: Path) -> Mapping[str, int]:
 
 
 def _against(said: Statement, statement: Statement) -> str | None:
-    """Why nothing more may be signed after what was said: it contradicts it, or is it again."""
+    """The reason why a statement cannot follow the signed ones: it contradicts or repeats one."""
     return "the same one twice" if said == statement else contradiction(said, statement)
 
 

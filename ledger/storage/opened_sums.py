@@ -28,20 +28,20 @@ _FORMAT = "tclearn/sums/v1"
 
 @dataclass(frozen=True, slots=True)
 class _Opened:
-    """A sum that this hospital helps to open."""
+    """A sum that this hospital helps to decrypt."""
 
     slot: int
     sum: Digest
-    """What tells it from other sums."""
+    """Its unique id."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Asked:
-    """What this hospital asks others to open, as the leader of a slot."""
+    """The decryption request that this hospital sends as the leader of a slot."""
 
     slot: int
     request: Annotated[bytes, range(1, CONTENT_SIZE_MAX + 1)]
-    """As whoever asks writes it; nothing here reads it."""
+    """Its encoding by the requester; opaque here."""
 
 
 _OPENED, _ASKED = codec(_Opened), codec(_Asked)
@@ -57,7 +57,7 @@ class SumState(Guard):
         """Open the file and read it; see `SignState`.
 
         Raises:
-            StoreError: When another guard holds it, it is damaged, or it cannot be written.
+            StoreError: Another guard has locked it, it is damaged, or it cannot be written.
         """
         self._opened: _Opened | None = None
         self._asked: _Asked | None = None
@@ -71,11 +71,11 @@ class SumState(Guard):
 
         Args:
             slot: Its slot.
-            name: What tells it from other sums.
+            name: The unique id of the sum.
 
         Raises:
-            ConflictError: When this hospital opened another sum in the slot, or one in a later one.
-            StoreError: When it could not be put on the disk; nothing is to be released then.
+            ConflictError: This hospital decrypted another sum in the slot, or one in a later one.
+            StoreError: It could not be written to disk; nothing may be released then.
         """
         self._journal.check_open()
         made, last = _Opened(slot, name), self._opened
@@ -92,14 +92,14 @@ class SumState(Guard):
 
     @property
     def asked(self) -> tuple[int, bytes] | None:
-        """What this hospital asked others to open last, and in which slot."""
+        """This hospital's last decryption request, with its slot."""
         return None if self._asked is None else (self._asked.slot, self._asked.request)
 
     def ask(self, slot: int, request: bytes) -> None:
-        """Keep what this hospital is about to ask; what it asked before is forgotten.
+        """Store the request that this hospital is about to send; the previous one is forgotten.
 
         Raises:
-            StoreError: When it could not be put on the disk; nothing is to be asked then.
+            StoreError: It could not be written to disk; the request must not be sent then.
             Violation: ``BAD_SCHEMA`` when it is too long.
         """
         self._journal.check_open()

@@ -1,7 +1,7 @@
 """A hospital's log of the updates that it signed.
 
-An update that bears its signature on the ledger and is not in this log shows that its key has
-leaked. Source: docs/ledger-format.md.
+An update that has its signature on the ledger and is not in this log shows that its key has leaked.
+Source: docs/ledger-format.md.
 """
 
 from pathlib import Path
@@ -22,7 +22,7 @@ class OwnUpdates(Guard):
         """Open the file and read it.
 
         Raises:
-            StoreError: When another guard holds it, it is damaged, or it cannot be written.
+            StoreError: Another guard has locked it, it is damaged, or it cannot be written.
         """
         self._digests: set[Digest] = set()
         super().__init__(path, _FORMAT, durable=durable)
@@ -37,7 +37,7 @@ class OwnUpdates(Guard):
         """Log an update before it is signed.
 
         Raises:
-            StoreError: When it cannot be written; the update must not be signed then.
+            StoreError: It cannot be written; the update must not be signed then.
         """
         self._journal.check_open()
         with self._journal.changing():

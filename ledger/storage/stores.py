@@ -25,11 +25,11 @@ class Blobs(Protocol):
         ...
 
     def get(self, name: Digest) -> bytes:
-        """The content of a digest; raises `BlobError` where it is missing."""
+        """The content of a digest; raises `BlobError` if it is missing."""
         ...
 
     def seal(self, key: bytes) -> None:
-        """Seal what comes with this key from now on, where files are sealed at all."""
+        """Encrypt new files with this key, if files are encrypted at all."""
         ...
 
     def forget(self, name: Digest) -> None:
@@ -38,7 +38,7 @@ class Blobs(Protocol):
 
 
 class LedgerStore(Protocol):
-    """The records of one hospital, and what stands beside them."""
+    """The records of one hospital, with its checkpoints and guards."""
 
     @property
     def cut_bytes(self) -> int:
@@ -46,11 +46,11 @@ class LedgerStore(Protocol):
         ...
 
     def open(self) -> None:
-        """Take the ledger for writing; raises `StoreError` where another writer has it."""
+        """Take the ledger for writing; raises `StoreError` if another writer has it."""
         ...
 
     def append(self, payload: bytes) -> None:
-        """Keep one more record; raises `StoreError` where it cannot be kept."""
+        """Append a record; raises `StoreError` if it cannot be stored."""
         ...
 
     def payloads(self) -> Iterator[bytes]:
@@ -58,11 +58,11 @@ class LedgerStore(Protocol):
         ...
 
     def guard(self, name: str) -> "Path | MemoryJournal":
-        """Where a guard of this name keeps what was signed (`ledger.storage.guards`)."""
+        """The storage of the guard with this name (`ledger.storage.guards`)."""
         ...
 
     def keep_head(self, size: int, note: bytes) -> None:
-        """Keep a signed head of the log, the newest of this size."""
+        """Store a checkpoint of the log, as the newest of its size."""
         ...
 
     def close(self) -> None:
@@ -84,7 +84,7 @@ class DiskLedger:
         return 0 if torn is None else torn.size_bytes
 
     def open(self) -> None:
-        """Take the lock, and cut off what a crash left of the last write."""
+        """Take the lock, and cut off a torn write."""
         self._writer = LedgerWriter(self._directory)
 
     def append(self, payload: bytes) -> None:
@@ -104,7 +104,7 @@ class DiskLedger:
         return self._directory / name
 
     def keep_head(self, size: int, note: bytes) -> None:
-        """Write a signed head beside the records.
+        """Write a checkpoint next to the records.
 
         The newest one first: a crash never leaves it older than those that are kept.
         """
@@ -129,7 +129,7 @@ class MemoryLedger:
 
     def __init__(self) -> None:
         self.heads: dict[int, bytes] = {}
-        """The newest signed head of each size."""
+        """The newest checkpoint of each size."""
         self._payloads: list[bytes] = []
         self._journals: dict[str, MemoryJournal] = {}
         self._held = False
@@ -151,11 +151,11 @@ class MemoryLedger:
         yield from self._payloads
 
     def guard(self, name: str) -> "MemoryJournal":
-        """What a guard of this name has kept."""
+        """The journal of the guard with this name."""
         return self._journals.setdefault(name, MemoryJournal())
 
     def keep_head(self, size: int, note: bytes) -> None:
-        """Keep a signed head."""
+        """Store a checkpoint."""
         self.heads[size] = note
 
     def close(self) -> None:
@@ -182,7 +182,7 @@ class MemoryBlobs:
         return self._contents[name]
 
     def seal(self, key: bytes) -> None:
-        """Nobody else reads this memory."""
+        """Do nothing: memory is private."""
 
     def forget(self, name: Digest) -> None:
         """Remove a content that no record names."""
@@ -190,7 +190,7 @@ class MemoryBlobs:
 
 
 class MemoryJournal:
-    """What `ledger.storage.journal.Journal` keeps in a file."""
+    """The in-memory counterpart of `ledger.storage.journal.Journal`."""
 
     def __init__(self) -> None:
         self._records: list[bytes] = []
@@ -205,7 +205,7 @@ class MemoryJournal:
 
     @contextmanager
     def changing(self) -> Iterator[None]:
-        """Close the journal unless what is done inside goes through as a whole."""
+        """Close the journal unless the enclosed change completes."""
         try:
             yield
         except BaseException:
@@ -227,7 +227,7 @@ class MemoryJournal:
         self._records.extend(map(encode, values))
 
     def shrink(self, needed: int, records: Callable[[], Iterable[Value]]) -> None:
-        """Forget records of no more use, where there are any."""
+        """Forget obsolete records."""
         if len(self._records) > needed:
             self.rewrite(records())
 

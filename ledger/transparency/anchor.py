@@ -7,8 +7,8 @@ since. It says nothing of what came before it. The file is JSON:
     {"format": "tclearn-anchor/v1", "chain_id": hex,
      "replicas": [{"replica", "size", "root": hex, "chain_head": hex, "note"}, ...]}
 
-with the replicas sorted, each once. Whether the signatures of a note are enough is for
-`ledger.transparency.policy` to say. Source: docs/ledger-format.md.
+with the replicas sorted, each once. `ledger.transparency.policy` decides whether the signatures of
+a note suffice. Source: docs/ledger-format.md.
 """
 
 import json
@@ -25,9 +25,9 @@ from ..format.checkpoint import Checkpoint, Note, format_note, log_origin, parse
 from ..format.note_fields import CheckpointError
 
 ANCHOR_SIZE_MAX: Final = 64 * 1024 * 1024
-"""Bytes of an anchor."""
+"""The most bytes of an anchor."""
 REPLICAS_MAX: Final = 1000
-"""Replicas of an anchor."""
+"""The most replicas of an anchor."""
 
 _FORMAT: Final = "tclearn-anchor/v1"
 _ANCHOR_KEYS: Final = ("format", "chain_id", "replicas")
@@ -38,21 +38,21 @@ _SHOWN_MAX: Final = 80
 _INSTANCE: Final = "."
 """Comes after the node in the name of a folder; replicas of one node share the name of its log."""
 _ReadNote = Callable[[Any, str], Note]
-"""From the value under ``note`` and the name of its replica."""
+"""Parses the value under ``note``, given the name of its replica."""
 
 
 class AnchorError(LedgerError):
-    """A file is no anchor; the message says in one sentence why."""
+    """A file is not an anchor; the message gives the reason in one sentence."""
 
 
 @dataclass(frozen=True, slots=True)
 class AnchoredReplica:
-    """What was seen of one replica."""
+    """The recorded state of one replica."""
 
     replica: str
     """The name of its folder."""
     size: int
-    """How many records it had."""
+    """Its number of blocks."""
     root: Digest
     """The root of the Merkle log over them."""
     chain_head: Digest
@@ -63,7 +63,7 @@ class AnchoredReplica:
 
 @dataclass(frozen=True, slots=True)
 class Anchor:
-    """What was seen of a run."""
+    """The recorded state of a run."""
 
     chain_id: Digest
     """The core hash of its genesis block."""
@@ -87,7 +87,7 @@ def format_anchor(anchor: Anchor) -> bytes:
     """The bytes of an anchor: the same for the same anchor, whatever the order of its replicas.
 
     Raises:
-        AnchorError: They could not be read again.
+        AnchorError: The result could not be parsed again.
     """
     replicas = sorted(anchor.replicas, key=lambda each: each.replica)
     value = {
@@ -115,7 +115,7 @@ def parse_anchor(data: bytes) -> Anchor:
     """Read an anchor; no signature is verified and no size or root compared.
 
     Raises:
-        AnchorError: It is none, exceeds a limit, or has a note for another log.
+        AnchorError: It is malformed, exceeds a limit, or has a note for another log.
     """
     _check_size(data)
     return _read_anchor(_load(data), _note)

@@ -6,9 +6,9 @@
     quorum <name|none>
 
 A checkpoint is accepted when a listed log signed it (where logs are listed) and the witnesses that
-cosigned it make the quorum. Names count inside the policy alone; signatures bear the name in the
-vkey. Keys are ML-DSA-44, for logs too. A policy under which nobody has to sign accepts nothing: a
-note without a verified signature is to be rejected (C2SP signed-note). Source: C2SP tlog-policy,
+cosigned it make the quorum. Names count inside the policy alone; signatures carry the name in the
+vkey. Keys are ML-DSA-44, for logs too. A policy that requires no signature accepts nothing: a note
+without a verified signature is to be rejected (C2SP signed-note). Source: C2SP tlog-policy,
 tlog-checkpoint.
 """
 
@@ -28,15 +28,15 @@ from ..format.verifier_key import VerifierKey, format_vkey, parse_vkey
 from ..state import ChainState
 
 POLICY_SIZE_MAX: Final = 8 * 1024 * 1024
-"""Bytes of a policy."""
+"""The most bytes of a policy."""
 LINES_MAX: Final = 10_000
-"""Lines of a policy."""
+"""The most lines of a policy."""
 LOGS_MAX: Final = 1000
-"""Logs of a policy; C2SP asks for at least 32 of each kind."""
+"""The most logs of a policy; C2SP requires at least 32 of each kind."""
 WITNESSES_MAX: Final = 1000
-"""Witnesses of a policy."""
+"""The most witnesses of a policy."""
 GROUPS_MAX: Final = 1000
-"""Groups of a policy."""
+"""The most groups of a policy."""
 
 _NONE: Final = "none"
 _DEFAULT_QUORUM: Final = "more-than-two-thirds"
@@ -48,7 +48,7 @@ _NAMED_MAX: Final = 20
 
 
 class PolicyError(LedgerError):
-    """A text is no policy; the message names the line."""
+    """A text is not a policy; the message names the line."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,59 +58,60 @@ class Log:
     key: VerifierKey
     """Its key; the name is the origin of its checkpoints."""
     url: str = ""
-    """Where it is reached, for people; empty where the policy does not say."""
+    """Its address, for readers; empty if the policy has none."""
 
 
 @dataclass(frozen=True, slots=True)
 class Witness:
-    """Somebody whose cosignature counts."""
+    """A party whose cosignature counts."""
 
     name: str
-    """What the policy calls it."""
+    """Its name in the policy."""
     key: VerifierKey
     """Its key; the name is the one in its cosignatures."""
     url: str = ""
-    """Where it is reached, for people; empty where the policy does not say."""
+    """Its address, for readers; empty if the policy has none."""
 
 
 @dataclass(frozen=True, slots=True)
 class WitnessGroup:
-    """Several of which some are enough."""
+    """A threshold over witnesses and groups."""
 
     name: str
-    """What the policy calls it."""
+    """Its name in the policy."""
     threshold: int
-    """How many of the members have to witness."""
+    """The number of members that must cosign."""
     members: tuple[str, ...]
     """Witnesses and groups of preceding lines, by name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """What a checkpoint needs to be believed."""
+    """The signatures that a checkpoint needs to be accepted."""
 
     logs: tuple[Log, ...]
-    """Whose checkpoints are accepted; of none, the reader knows the log from elsewhere."""
+    """The accepted logs; if there are none, the reader knows the log from elsewhere."""
     witnesses: tuple[Witness, ...]
-    """Whose cosignatures count."""
+    """The witnesses whose cosignatures count."""
     groups: tuple[WitnessGroup, ...]
-    """In an order in which members come before their groups."""
+    """The groups, each after its members."""
     quorum: str | None
-    """The witness or group that has to witness; None where no cosignature is needed."""
+    """The witness or group that must cosign; None if no cosignature is needed."""
 
 
 def default_policy(state: ChainState) -> Policy:
-    """The policy of a coalition: the log of anybody, and more than two thirds of the members.
+    """The policy of a coalition: any member's log, and more than two thirds of the members.
 
     Args:
-        state: Of a chain: it names the nodes and their checkpoint keys.
+        state: A chain state, which names the nodes and their checkpoint keys.
     """
     signer = state.genesis.format.signer
     keys = {
         node: VerifierKey(signer(state.chain_id, node), key)
         for node, key in sorted(state.logs.items())
     }
-    # Who signs by another name than that of its log is found by no policy that names logs.
+    # A policy that names logs cannot match a node that signs under another name than that of its
+    # log.
     logs = [each for node, each in keys.items() if each.name == log_origin(state.chain_id, node)]
     members = [node for node in keys if node in state.members.nodes]
     witnesses = tuple(Witness(f"witness-{node}", keys[node]) for node in members)
@@ -125,11 +126,11 @@ def check_policy(
 ) -> None:
     """Check that a checkpoint is signed by a log and by as many witnesses as a policy asks for.
 
-    Signatures of keys that the policy does not name are ignored; a false one of a key that it names
-    is an error, whatever else there is.
+    Signatures of keys that the policy does not name are ignored. An invalid signature of a named
+    key is always an error.
 
     Raises:
-        CheckpointError: It is not; the message says who is missing.
+        CheckpointError: It is not; the message names the missing signers.
     """
     keys = _known_keys(policy)
     signed: set[VerifierKey] = set()
@@ -185,7 +186,7 @@ def parse_policy(data: bytes) -> Policy:
     """Read the text of a policy.
 
     Raises:
-        PolicyError: It is none or exceeds a limit; the message names the line.
+        PolicyError: It is malformed or exceeds a limit; the message names the line.
     """
     count = data.count(b"\n")
     if len(data) > POLICY_SIZE_MAX or count > LINES_MAX:
@@ -208,7 +209,7 @@ def parse_policy(data: bytes) -> Policy:
 
 
 class _LineError(Exception):
-    """What is wrong with a line: expected and found."""
+    """An error in a line, with the expected and the found value."""
 
     def __str__(self) -> str:
         return f"expected {self.args[0]}, found {self.args[1]}"
@@ -226,18 +227,18 @@ class _Draft:
     names: set[str] = field(default_factory=set)
     """Witnesses and groups, which share their names."""
     members: set[str] = field(default_factory=set)
-    """Who is in a group."""
+    """The names that are members of a group."""
     log_keys: set[PublicKey] = field(default_factory=set)
     witness_keys: set[PublicKey] = field(default_factory=set)
     signers: dict[tuple[str, bytes], PublicKey] = field(default_factory=dict)
-    """The key that a name and key id in a signature line stand for."""
+    """The key for each name and key id of a signature line."""
 
 
 def _read_line(draft: _Draft, line: bytes) -> None:
     forbidden = _FORBIDDEN.search(line)
     if forbidden is not None:
         raise _LineError("no control character but tab", f"byte 0x{forbidden[0].hex()}")
-    # Octets that are no UTF-8 are opaque and allowed: each becomes a code point of its own.
+    # Octets that are not UTF-8 are opaque and allowed: each becomes a code point of its own.
     text = line.decode(errors="surrogateescape").strip(" \t")
     if not text or text.startswith("#"):
         return
@@ -273,7 +274,7 @@ def _read_group(draft: _Draft, items: list[str]) -> None:
         if member in draft.members:
             raise _LineError("each name as a member once", f"{shown(member)} again")
         draft.members.add(member)
-    # Defined after its members are read: a group is no member of itself.
+    # Defined after its members are read: a group is not a member of itself.
     group = WitnessGroup(
         _define(draft, name), _read_threshold(threshold, len(members)), tuple(members)
     )
@@ -321,7 +322,7 @@ def _read_key(draft: _Draft, text: str, taken: set[PublicKey], what: str) -> Ver
     if key.public_key in taken:
         raise _LineError(f"each {what} key once", f"the {key.public_key} again")
     taken.add(key.public_key)
-    # Somebody can search for a second key with the name and the 4-byte id of a first one.
+    # An attacker can search for a second key with the name and the 4-byte id of a first one.
     if draft.signers.setdefault((key.name, key.key_id), key.public_key) != key.public_key:
         raise _LineError("one key for a name and key id", f"two for {shown(key.name)}")
     return key
@@ -345,7 +346,7 @@ def _known_keys(policy: Policy) -> dict[tuple[str, bytes], VerifierKey]:
 
 
 def _check_log(policy: Policy, checkpoint: Checkpoint, signed: Set[VerifierKey]) -> None:
-    """C2SP tlog-policy: signed by any one of the listed logs, whose key bears the origin's name."""
+    """C2SP tlog-policy: signed by any one of the listed logs, whose key has the origin's name."""
     if not policy.logs:
         return
     listed = [each.key for each in policy.logs if each.key.name == checkpoint.origin]

@@ -1,7 +1,7 @@
 """The Merkle log over the records of a replica, and its inclusion proofs.
 
 A leaf is SHA-256(0x00 || payload), over the bytes of a record as stored, signatures included. A
-proof file is a C2SP tlog-proof: it needs no ledger beside it.
+proof file is a C2SP tlog-proof: it can be verified without the ledger.
 
     c2sp.org/tlog-proof@v1
     extra <base64>            optional, authenticated by nothing
@@ -39,11 +39,11 @@ from ..storage.segments import read_records
 from .policy import Policy, check_policy
 
 HASHES_MAX: Final = 64
-"""Hashes in a proof: as many as a tree of 2**64 leaves is high."""
+"""The most hashes in a proof: the height of a tree of 2**64 leaves."""
 EXTRA_SIZE_MAX: Final = 65536
-"""Bytes of extra data."""
+"""The most bytes of extra data."""
 PROOF_SIZE_MAX: Final = NOTE_SIZE_MAX + 2 * EXTRA_SIZE_MAX
-"""Bytes of a proof file."""
+"""The most bytes of a proof file."""
 
 _FORMAT: Final = "c2sp.org/tlog-proof@v1"
 _EXTRA: Final = "extra "
@@ -51,17 +51,17 @@ _INDEX: Final = "index "
 
 
 class LogProofError(CheckpointError):
-    """A proof file is malformed or shows something else: ``LogProofError(expected, found)``."""
+    """A proof file is malformed or does not prove its claim: ``LogProofError(expected, found)``."""
 
 
 @dataclass(frozen=True, slots=True)
 class InclusionProof:
-    """That a record stands at a height of a log of a certain size."""
+    """A proof that a record is at a height of a log of a certain size."""
 
     height: int
     """The height of the record: the index of its leaf."""
     size: int
-    """How many leaves the log had."""
+    """The number of leaves in the log."""
     leaf: Digest
     """The leaf hash of the record."""
     proof: tuple[Digest, ...]
@@ -70,10 +70,10 @@ class InclusionProof:
 
 @dataclass(frozen=True, slots=True)
 class LogProofFile:
-    """What a reader needs beside a record and a policy.
+    """The proof that a reader needs in addition to a record and a policy.
 
     Raises:
-        LogProofError: A field cannot stand in the file.
+        LogProofError: A field cannot be written to the file.
     """
 
     index: int
@@ -83,7 +83,7 @@ class LogProofFile:
     note: Note
     """The checkpoint whose root they lead to, with its signatures."""
     extra: bytes = b""
-    """Whatever else the maker wanted to say; nothing vouches for it."""
+    """Arbitrary data from the prover; it is not authenticated."""
 
     def __post_init__(self) -> None:
         if not 0 <= self.index <= LEAVES_MAX:
@@ -99,13 +99,13 @@ class LogProofFile:
 
 
 def leaf_hashes(directory: Path, size: int | None = None) -> list[Digest]:
-    """The leaf hashes of the first records of a replica; of all where no size is given.
+    """The leaf hashes of the first records of a replica; of all if no size is given.
 
-    An unfinished record at the end is no leaf.
+    An unfinished record at the end is not a leaf.
 
     Raises:
         ReadError: A file breaks the framing.
-        StoreError: A file cannot be read, or there are not so many records.
+        StoreError: A file cannot be read, or there are too few records.
     """
     leaves = list(islice(_leaves(directory), None if size is None else max(size, 0)))
     if size is not None and len(leaves) != size:
@@ -114,23 +114,23 @@ def leaf_hashes(directory: Path, size: int | None = None) -> list[Digest]:
 
 
 def head(directory: Path, origin: str, size: int | None = None) -> Checkpoint:
-    """The checkpoint of a replica at a size; at its present size where none is given.
+    """The checkpoint of a replica at a size; by default at its current size.
 
     Raises:
         ReadError: A file breaks the framing.
-        StoreError: A file cannot be read, or there are not so many records.
-        CheckpointError: The origin cannot stand in a note.
+        StoreError: A file cannot be read, or there are too few records.
+        CheckpointError: The origin is not valid in a note.
     """
     leaves = leaf_hashes(directory, size)
     return Checkpoint(origin, len(leaves), merkle_root(leaves))
 
 
 def inclusion(directory: Path, height: int, size: int | None = None) -> InclusionProof:
-    """Prove that a record stands in a replica, at a size or at the present one.
+    """Prove that a record is in a replica, at a given size or at the current one.
 
     Raises:
         ReadError: A file breaks the framing.
-        StoreError: A file cannot be read, or there are not so many records.
+        StoreError: A file cannot be read, or there are too few records.
         LogProofError: There is no record of this height.
     """
     leaves = leaf_hashes(directory, size)
@@ -142,11 +142,11 @@ def inclusion(directory: Path, height: int, size: int | None = None) -> Inclusio
 
 
 def consistency(directory: Path, size1: int, size2: int) -> tuple[Digest, ...]:
-    """Prove that a replica of ``size2`` records begins with what it was at ``size1``.
+    """Prove that a replica of ``size2`` records extends its state at ``size1``.
 
     Raises:
         ReadError: A file breaks the framing.
-        StoreError: A file cannot be read, or there are not so many records.
+        StoreError: A file cannot be read, or there are too few records.
         LogProofError: The first size is 0 or above the second.
     """
     if not 0 < size1 <= size2:
@@ -155,7 +155,7 @@ def consistency(directory: Path, size1: int, size2: int) -> tuple[Digest, ...]:
 
 
 def proof_file(shown: InclusionProof, note: Note, extra: bytes = b"") -> LogProofFile:
-    """Put an inclusion proof and a checkpoint of the same log together.
+    """Combine an inclusion proof with a checkpoint of the same log.
 
     Raises:
         LogProofError: They do not belong together.
@@ -168,16 +168,16 @@ def proof_file(shown: InclusionProof, note: Note, extra: bytes = b"") -> LogProo
 
 
 def verify_proof(file: LogProofFile, payload: bytes, origin: str, policy: Policy) -> None:
-    """Check that a record stands in a log, on the word of the witnesses of a policy alone.
+    """Check that a record is in a log, trusting only the witnesses of a policy.
 
     Args:
-        file: The proof.
         payload: The record as it is stored, without its header.
-        origin: The log that it should stand in.
-        policy: Whose signatures of the checkpoint are enough.
+        origin: The expected log.
+        policy: The signatures that the checkpoint needs.
 
     Raises:
-        CheckpointError: It does not, or too few say so; `LogProofError` where signatures hold.
+        CheckpointError: The checkpoint has too few signatures; its subclass `LogProofError` if they
+            are valid but the record is not included.
     """
     checkpoint = file.note.checkpoint
     if checkpoint.origin != origin:
@@ -201,7 +201,7 @@ def parse_proof(data: bytes) -> LogProofFile:
     """Read a proof file; nothing is verified.
 
     Raises:
-        CheckpointError: It is none in its one form, or exceeds a limit.
+        CheckpointError: It is not in canonical form, or exceeds a limit.
     """
     if len(data) > PROOF_SIZE_MAX:
         raise LogProofError(f"a proof of at most {PROOF_SIZE_MAX} bytes", str(len(data)))

@@ -20,7 +20,7 @@ VARIABLE: Final = "TCLEARN_SIGNATURES"
 """The environment variable that chooses the provider of ML-DSA."""
 
 LOADED_MAX: Final = 16
-"""How many outcomes of loading a library are remembered."""
+"""The number of cached results of loading a library."""
 
 _AUTO: Final = "auto"
 _INSTALL_PATH: Final = "OQS_INSTALL_PATH"
@@ -28,25 +28,25 @@ _INSTALL_PATH: Final = "OQS_INSTALL_PATH"
 
 @dataclass(frozen=True, slots=True)
 class ProviderStatus:
-    """What can be said of one provider on this machine."""
+    """The status of one provider on this machine."""
 
     name: str
-    """The name by which a user asks for it."""
+    """The name by which a user selects it."""
     available: bool
     """Whether it can be used here."""
     version: str
-    """Versions of the library and of its Python binding; empty where it is not available."""
+    """Versions of the library and of its Python binding; empty if it is not available."""
     algorithms: tuple[Algorithm, ...]
-    """What it can do here, in the order of ``Algorithm``."""
+    """The algorithms that it supports here, in the order of ``Algorithm``."""
     reason: str
-    """Why it is not available and how to get it; empty where it is available."""
+    """Why it is not available and how to get it; empty if it is available."""
 
 
 def choose(algorithm: Algorithm, name: str | None = None) -> Provider:
     """Return the provider for an algorithm.
 
     Args:
-        algorithm: What it has to do.
+        algorithm: The algorithm that it must support.
         name: A provider by name; None for the choice of the environment.
 
     Raises:

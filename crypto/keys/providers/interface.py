@@ -22,7 +22,7 @@ class Provider(Hashable, Protocol):
 
     @property
     def name(self) -> str:
-        """The name by which a user asks for it."""
+        """The name by which a user selects it."""
 
     @property
     def version(self) -> str:
@@ -30,7 +30,7 @@ class Provider(Hashable, Protocol):
 
     @property
     def algorithms(self) -> frozenset[Algorithm]:
-        """What this build of the library can do."""
+        """The algorithms that this build of the library supports."""
 
     def signer(self, algorithm: Algorithm, seed: bytes) -> tuple[bytes, Sign]:
         """Make the key pair of a seed; return the public key and a way to sign."""

@@ -152,7 +152,7 @@ class Liboqs:
         """Serve a seed as the random bytes of this thread while the block runs.
 
         Yields:
-            The sizes that were asked for, filled while the block runs.
+            The requested sizes, filled while the block runs.
         """
         requests: list[int] = []
         self._seed, self._requests = seed, requests
@@ -167,9 +167,9 @@ class Liboqs:
             raise ProviderError(f"{self.version} did not return to the random bytes of the system")
 
     def _random_bytes(self, target: Any, size: int) -> None:
-        """Answer liboqs: the seed where it is due, bytes of the system everywhere else.
+        """Answer liboqs with the seed if it is due, and with system randomness otherwise.
 
-        A callback cannot raise, so what was asked is noted and judged afterwards.
+        A callback cannot raise, so requests are recorded and checked afterwards.
         """
         answer = os.urandom(size)
         if threading.get_ident() == self._seeded_thread:
@@ -192,10 +192,10 @@ def load(install_path: str | None) -> Liboqs:
     """Load liboqs where it is installed; never build it.
 
     Args:
-        install_path: What OQS_INSTALL_PATH says, None where it is not set.
+        install_path: The value of OQS_INSTALL_PATH; None if it is not set.
 
     Raises:
-        ProviderError: There is no usable liboqs; says why, and how to get one.
+        ProviderError: There is no usable liboqs; the message gives the reason and a remedy.
     """
     # As oqs.oqs._load_liboqs has it; RuntimeError where a user has no home.
     try:

@@ -1,8 +1,8 @@
 """Every released ledger format, described by its differences from the current one.
 
 Each record states its format number. Codecs and rules implement the current format, and a `Format`
-holds the differences of an older one. A new format therefore needs one module, which describes its
-predecessor in the new terms.
+contains the differences of an older one. A new format therefore needs one module, which describes
+its predecessor in the new terms.
 
     v1   tclearn 0.1.0, commit 3c210e3
     v4   tclearn 0.1.0, commit a3abdcc
@@ -21,12 +21,12 @@ from .v4 import FORMAT_4
 from .v5 import FORMAT_5, UNRELEASED
 
 CURRENT = FORMAT_5
-"""What is written."""
+"""The format that is written."""
 FORMATS: Mapping[int, Format] = {each.number: each for each in (FORMAT_1, FORMAT_4, FORMAT_5)}
-"""What is read, by number."""
+"""The formats that are read, by number."""
 
 OTHER_DRAFT = "a draft, written by an unreleased version of tclearn"
-"""What a ledger is that only the commit that wrote it can judge."""
+"""The description of a draft ledger, which only the commit that wrote it can audit."""
 
 
 def format_of(core: Mapping[str, Any]) -> Format:
@@ -36,10 +36,10 @@ def format_of(core: Mapping[str, Any]) -> Format:
         core: The map of its core, as it was decoded.
 
     Raises:
-        Violation: ``BAD_VERSION``: no release up to this one wrote such a record. It says which
-            tclearn to get, if the record does.
+        Violation: ``BAD_VERSION``: no release up to this one wrote such a record. The message names
+            the tclearn to install, if the record does.
     """
-    number = core.get("version", CURRENT.number)  # without one, the codec has its say
+    number = core.get("version", CURRENT.number)  # without one, the codec reports the error
     if type(number) is int and number in FORMATS:
         return FORMATS[number]
     known = ", ".join(map(str, FORMATS))
@@ -64,7 +64,7 @@ def check_draft(core: Any) -> None:
 
 
 def _writer(number: object, core: Mapping[str, Any]) -> str:
-    """Who wrote a record of an unknown format, as far as can be said."""
+    """The version that wrote a record of an unknown format, as far as it is known."""
     if type(number) is not int:
         return f"version {number!r}"[:80]
     if 0 < number < CURRENT.number:

@@ -20,17 +20,17 @@ class Format:
     """A format; the defaults are those of the format that is written now."""
 
     number: int
-    """What its records say as their version."""
+    """The version number in its records."""
     as_now: Callable[[Map], Map] = same
     """The map of a core in the words of the format that is written now. Raises `Violation`."""
     leader: Callable[[int, Iterable[NodeId]], NodeId] = leader_of
-    """Whose turn it is in a slot, among those who may lead."""
+    """Chooses the leader of a slot among the eligible nodes."""
     signer: Callable[[Digest, str], str] = log_origin
     """The name by which a node signs heads of logs on a chain."""
     notices_name_slot: bool = True
-    """Whether what is signed for a notice names its slot."""
+    """Whether the signed content of a notice includes its slot."""
     notices_change_members: bool = True
-    """Whether notices of membership change who decides; else they only state something."""
+    """Whether membership notices change the deciding members; otherwise they are only recorded."""
     refusals_settle: bool = True
-    """Whether a quarantine that was turned down settles what had led to it, and only who puts a
-    model forward answers for it; else every rejected model counts against its only author."""
+    """Whether a rejected quarantine clears the count that led to it, and only a model's proposer is
+    responsible for it. Otherwise every rejected model counts against its only author."""

@@ -56,7 +56,7 @@ def _genesis(body: Map) -> Map:
 
 
 def _rows(hospitals: Any) -> Any:
-    """With as many rows as a record can name: nobody had committed to fewer."""
+    """With the largest row count that a record allows, since no hospital had committed to fewer."""
     if type(hospitals) is not list or not all(type(each) is list for each in hospitals):
         return hospitals
     return [[*each, INTEGER_MAX] for each in hospitals]

@@ -5,7 +5,7 @@ from typing import Final
 from .format import Format
 
 UNRELEASED: Final[str | None] = "a6157697b80ae6f6"
-"""Tells the drafts of this format apart: it stands in every genesis, and changes with the bytes of
+"""Distinguishes the drafts of this format. It is in every genesis, and changes with the bytes of
 `tests/vectors/format.json`, which ``python -m tests.vectors.make`` writes. None in a release."""
 
 FORMAT_5 = Format(5)
