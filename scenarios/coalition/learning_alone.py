@@ -155,7 +155,7 @@ class _Run:
             learner = self._learners[author]
             update = learner.train(slot, self.model)
             entry = learner.entry(update)
-            self.recorder.updates.handed_in(author, slot, entry, learner.origin(slot))
+            self.recorder.updates.submitted(author, slot, entry, learner.origin(slot))
             updates.append(update)
             entries.append(entry)
         made, fates = self._combined(leader, updates) if updates else (None, ())
@@ -279,7 +279,7 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
         stopped_by=None,
         model=run.model,
         on_test=on_test(scenario, coalition, run.model),
-        given_away=loss,
+        privacy_loss=loss,
     )
 
 

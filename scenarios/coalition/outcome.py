@@ -174,7 +174,7 @@ class Outcome:
     """The model accepted last."""
     on_test: OnTest | None = None
     """The scores of the last accepted model on T; None without T."""
-    given_away: PrivacyLoss | None = None
+    privacy_loss: PrivacyLoss | None = None
     """An upper bound on the privacy loss; None if updates are not noised."""
     defences: tuple[DefenceRow, ...] = ()
     """One row per round."""

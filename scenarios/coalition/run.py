@@ -226,7 +226,7 @@ class _Simulation:
         forget_slots()
         barrier = Barrier(self._segment.until or 0, self._clock.now_us, trace.mark())
         self._directory.keep_barrier(barrier)
-        self._meter.go_over(open_network(self._clock, links_after(self._plan.links, barrier)))
+        self._meter.switch_to(open_network(self._clock, links_after(self._plan.links, barrier)))
         self._segment.advance()
         self._monitor.begin_again(self._awaited)
         for host, _ in self._hosts:
@@ -297,7 +297,7 @@ def _run(clock: Clock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped
         if not monitor.waiting and not done:
             done = True
             limit_us = min(limit_us, clock.now_us + scenario.protocol.proposal_timeout_us)
-        stalled = not done and monitor.stall.is_all()
+        stalled = not done and monitor.stall.is_stalled()
         return signal is not None or stalled or clock.peek() > limit_us
 
     clock.play(interrupted)

@@ -127,7 +127,7 @@ def matrix_of(
     all_of_them = _knowledge(tap, everybody, tap.session_of)[0]
 
     def row(name: str, known: Knowledge, read_ppm: int = 0) -> ObserverRow:
-        others = {each for each in all_of_them.handed_in if each[1] not in known.own}
+        others = {each for each in all_of_them.submitted if each[1] not in known.own}
         opened = len(known.updates & others)
         return ObserverRow(
             observer=name,

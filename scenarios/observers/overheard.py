@@ -54,7 +54,7 @@ class Overheard:
         """
         self.own = own
         """The hospitals whose keys it has."""
-        self.handed_in: set[Name] = set()
+        self.submitted: set[Name] = set()
         """Updates that it has heard of."""
         self.updates: set[Name] = set()
         """Updates that it has recovered."""
@@ -110,7 +110,7 @@ class Overheard:
         slot = cast(int, request["slot"])
         for term in cast("list[Content]", request["terms"]):
             name = (slot, cast(NodeId, term["author"]), cast(Digest, term["update"]))
-            self.handed_in.add(name)
+            self.submitted.add(name)
             self._encrypted[name] = self._ciphertexts(term["payload"])
 
     def _take_update(self, update: Content) -> None:
@@ -207,7 +207,7 @@ class Overheard:
     def _enter(self, slot: int, entry: Value) -> Name:
         content = cast(Content, entry)
         name = (slot, cast(NodeId, content["author"]), cast(Digest, content["update"]))
-        self.handed_in.add(name)
+        self.submitted.add(name)
         self._entries[name] = content
         return name
 

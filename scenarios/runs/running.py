@@ -286,7 +286,7 @@ def _failure_recorded(directory: RunDirectory, beginning: Summary) -> Iterator[N
 
 def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" = None) -> Summary:
     """The summary of a run that has stopped."""
-    found, given_away = outcome.on_test, outcome.given_away
+    found, privacy_loss = outcome.on_test, outcome.privacy_loss
     return replace(
         beginning,
         status=outcome.ending.value,
@@ -310,9 +310,9 @@ def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" =
         certified=None if found is None else _by_text(found.certified) or None,
         trigger_success=None if found is None else found.triggered,
         privacy=None
-        if given_away is None
+        if privacy_loss is None
         else PrivacySummary(
-            **{each.name: getattr(given_away, each.name) for each in fields(PrivacySummary)}
+            **{each.name: getattr(privacy_loss, each.name) for each in fields(PrivacySummary)}
         ),
         accused=dict(outcome.accused),
         suspected=dict(outcome.suspected) or None,

@@ -8,6 +8,7 @@ __all__ = [
     "coordinate",
     "errors",
     "facts",
+    "findings",
     "family",
     "measures",
     "plan",

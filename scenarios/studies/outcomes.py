@@ -43,8 +43,8 @@ def measures_of_run(outcome: Outcome) -> Row:
         "rejected": outcome.rejected_count,
         **_on_test(outcome.on_test),
         "epsilon": None
-        if outcome.given_away is None
-        else max(outcome.given_away.epsilon.values(), default=0.0),
+        if outcome.privacy_loss is None
+        else max(outcome.privacy_loss.epsilon.values(), default=0.0),
         **measures_of_updates(outcome),
         "accused": len(outcome.accused),
         "quarantined_honest": len(outcome.quarantined_honest),

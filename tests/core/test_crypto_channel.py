@@ -62,7 +62,7 @@ def test_a_message_opens_only_whole_with_its_key_and_for_its_purpose(suite: Suit
         flipped = bytes(byte ^ (place == i) for i, byte in enumerate(sealed))
         refused.append((key, INFO, flipped))
     for case in refused:
-        with pytest.raises(ChannelError, match="does not open"):
+        with pytest.raises(ChannelError, match="fails to decrypt"):
             open_sealed(*case)
 
 
@@ -193,12 +193,12 @@ def test_another_epoch_or_direction_changes_the_key_and_what_is_authenticated() 
     """The same two 32 bytes in another epoch: only what a record is about tells them apart."""
     keys = session()
     for link in (replace(LINK, epoch=4), replace(LINK, chain=sha256(b"another"))):
-        with pytest.raises(ChannelError, match="does not open"):
+        with pytest.raises(ChannelError, match="fails to decrypt"):
             Receiver(replace(keys, link=link), A).open(
                 "update", Sender(keys, A).seal("update", b"")
             )
     mirrored = SessionKeys(LINK, keys.upward, keys.upward)
-    with pytest.raises(ChannelError, match="does not open"):
+    with pytest.raises(ChannelError, match="fails to decrypt"):
         Receiver(mirrored, B).open("update", Sender(mirrored, A).seal("update", b""))
 
 

@@ -18,7 +18,7 @@ FEATURES = DATA.measurements.astype(np.float32)
 START = initial_weights(SPEC, 1)
 
 
-def given_away(count: int) -> tuple[float, float]:
+def privacy_loss(count: int) -> tuple[float, float]:
     """How like patients what one step on them gives away is, and how like the mean of others."""
     own = Samples(FEATURES[:count], DATA.labels[:count])
     trained = train(SPEC, START, own, TrainingSpec(1, count, 0.01), 1)
@@ -28,11 +28,11 @@ def given_away(count: int) -> tuple[float, float]:
 
 
 def test_an_update_of_one_patient_is_that_patient() -> None:
-    found, known = given_away(1)
+    found, known = privacy_loss(1)
     assert found > 0.999
     assert known < 0.9
 
 
 def test_the_more_patients_the_less_is_given_away_of_each() -> None:
-    (one, _), (few, _), (many, _) = (given_away(count) for count in (1, 8, 128))
+    (one, _), (few, _), (many, _) = (privacy_loss(count) for count in (1, 8, 128))
     assert one > few > many

@@ -87,12 +87,14 @@ def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, mo
             scenario, coalition, directory, lambda _: None, lambda: None, None, barrier
         )
     privacy, counts = coalition.plan.privacy, Counter(entry.author for entry in signed)
-    assert counts.keys() == outcome.given_away.epsilon.keys()
+    assert counts.keys() == outcome.privacy_loss.epsilon.keys()
     for hospital, count in counts.items():
         true = reference_epsilon(
             privacy.noise, privacy.sampling, count * privacy.steps, privacy.delta
         )
-        assert true <= outcome.given_away.epsilon[hospital] <= min(true + 0.01, PRIVACY["epsilon"])
+        assert (
+            true <= outcome.privacy_loss.epsilon[hospital] <= min(true + 0.01, PRIVACY["epsilon"])
+        )
 
 
 def with_extra_turns(folder):
@@ -115,5 +117,5 @@ def test_a_run_fails_if_a_hospital_ignores_its_budget(tmp_path, monkeypatch):
     monkeypatch.setattr(Learner, "charge", lambda *_: True)
     done = with_extra_turns(tmp_path)
     assert done.outcome.unexpected == ("budget",)
-    assert max(done.outcome.given_away.epsilon.values()) > PRIVACY["epsilon"]
+    assert max(done.outcome.privacy_loss.epsilon.values()) > PRIVACY["epsilon"]
     assert status_of(done.outcome) == 1

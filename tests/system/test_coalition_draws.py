@@ -36,15 +36,15 @@ protocol: {proposal_timeout: 2 s}
 def trained(monkeypatch: pytest.MonkeyPatch) -> Trained:
     """What was trained in a run."""
     found: Trained = {}
-    original = SecrecyChecker.handed_in
+    original = SecrecyChecker.submitted
 
-    def handed_in(
+    def submitted(
         self: SecrecyChecker, slot: int, entry: UpdateEntry, integers: NDArray[np.int64]
     ) -> None:
         found[slot, entry.author] = integers
         original(self, slot, entry, integers)
 
-    monkeypatch.setattr(SecrecyChecker, "handed_in", handed_in)
+    monkeypatch.setattr(SecrecyChecker, "submitted", submitted)
     return found
 
 

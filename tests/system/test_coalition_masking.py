@@ -163,7 +163,7 @@ def test_a_sum_of_something_else_than_was_trained_is_noticed(whole: Any) -> None
     _, _, collected, accepted, *_ = found.blocks("hospital-1")
     checker = secrecy(found)
     for number, entry in enumerate(collected.core.body.updates):
-        checker.handed_in(2, entry, np.full(found.coalition.plan.norm.rule.length, number))
+        checker.submitted(2, entry, np.full(found.coalition.plan.norm.rule.length, number))
     checker.appended(collected, 0)
     checker.appended(accepted, 7)
     finding = checker.findings()[Invariant.OPENING]

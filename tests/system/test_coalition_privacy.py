@@ -47,17 +47,17 @@ def test_a_noised_update_still_proves_its_bound(tmp_path: Path) -> None:
     assert outcome.accepted_count == 2
     assert not any(row.origin.over_bound for row in outcome.updates)
     assert audit_run(tmp_path / "run").judgement is Judgement.VALID
-    assert outcome.given_away is not None
-    assert min(outcome.given_away.epsilon.values()) > 7.9
-    assert max(outcome.given_away.epsilon.values()) <= 8
+    assert outcome.privacy_loss is not None
+    assert min(outcome.privacy_loss.epsilon.values()) > 7.9
+    assert max(outcome.privacy_loss.epsilon.values()) <= 8
 
 
 def test_who_hands_in_more_often_gives_more_away(tmp_path: Path) -> None:
     """Of five rounds that four hospitals take turns in, one has two."""
     text = PRIVATE.replace("rounds: 2", "rounds: 5").replace("fedavg", "sequential")
     outcome = run(tmp_path, text % "record")
-    assert outcome.given_away is not None
-    first, *others = sorted(outcome.given_away.epsilon.values(), reverse=True)
+    assert outcome.privacy_loss is not None
+    first, *others = sorted(outcome.privacy_loss.epsilon.values(), reverse=True)
     assert first <= 8
     assert max(others) < first
 
@@ -92,7 +92,7 @@ def loss_with_visits(keys):
     text = PRIVATE.replace("level: %s, epsilon: 8", keys) + "data: {source: ageing}"
     scenario = parse(text, "private.yaml")
     coalition = found(scenario, MADE_BY)
-    return learn(scenario, coalition).given_away, coalition.cohort
+    return learn(scenario, coalition).privacy_loss, coalition.cohort
 
 
 def test_patients_are_the_default_unit_and_determine_delta():

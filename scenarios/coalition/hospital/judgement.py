@@ -112,12 +112,12 @@ def _refused(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Mapping[str
             delta_from_bytes(learner.model, each.delta),
             each.entry.sample_count,
         )
-        for each in draft.handed_in
+        for each in draft.submitted
     ]
     if not updates:
         return None
     made, fates = learner.admitted(slot.model, updates)
-    entries = [each.entry for each in draft.handed_in]
+    entries = [each.entry for each in draft.submitted]
     admitted = [
         entry for entry, fate in zip(entries, fates, strict=True) if fate is UpdateStatus.ADMITTED
     ]

@@ -268,7 +268,7 @@ class Hospital:
 
     def lie(self, statement: Statement, supporting: Supporting, *, again: bool) -> StatementMessage:
         """The message for a Byzantine statement, which is signed and not recorded."""
-        signed = self._mine.signer.forswear(statement)
+        signed = self._mine.signer.sign_lie(statement)
         return self._open.statements.message(signed, supporting, again=again)
 
     def values(self) -> Sequence[Digest]:

@@ -97,7 +97,7 @@ def received_draft(slot: Slot, message: StatementMessage, proposal: Proposal) ->
     candidate = sound.candidate
     if isinstance(candidate, ModelCandidate | CollectionCandidate):
         _check_attestations(slot, candidate, sound.attestations)
-        _check_handed_in(slot, sound)
+        _check_submitted(slot, sound)
         files = (sound.total, *sound.proofs, *sound.pledges)
         collected = slot.mine.replica.collection_files()
         try:
@@ -112,17 +112,17 @@ def received_draft(slot: Slot, message: StatementMessage, proposal: Proposal) ->
     return sound
 
 
-def _check_handed_in(slot: Slot, draft: Draft) -> None:
+def _check_submitted(slot: Slot, draft: Draft) -> None:
     """Check that the updates attached by a leader are signed by their authors, each once.
 
     Raises:
         SignatureError: One was not signed.
         Violation: One is another, or has an author who is excluded or stands there twice.
     """
-    state, authors = slot.state, [each.entry.author for each in draft.handed_in]
+    state, authors = slot.state, [each.entry.author for each in draft.submitted]
     if authors != sorted(set(authors) - state.excluded):
         raise Violation("BAD_AUTHOR", "one update of each author, sorted", ", ".join(authors))
-    for shown in draft.handed_in:
+    for shown in draft.submitted:
         entry = shown.entry
         slot.verifier.check_update(state, state.model.tensors, entry, shown.signature)
         _check_row_count(slot, shown)

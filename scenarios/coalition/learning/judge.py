@@ -49,7 +49,7 @@ class Judge:
     def bar_after(
         self, bar: AcceptanceThreshold, file: bytes, best_score: int | None
     ) -> AcceptanceThreshold:
-        """The threshold for a current model; `best_score` is as in `Learner.stand`."""
+        """The threshold for a current model; `best_score` is as in `Learner.set_threshold`."""
         first = replace(FIRST_BAR, changes=bar.changes)
         if best_score is None:
             return first

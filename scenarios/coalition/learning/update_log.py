@@ -68,7 +68,7 @@ class UpdateLog:
         self._fates: dict[tuple[int, UpdateEntry], UpdateOutcome] = {}
         self._collected = 0  # the slot of the last collection, in which its updates were submitted
 
-    def handed_in(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
+    def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """Record an update; one that is recomputed after a crash replaces the first."""
         self._made[slot, instance] = entry, origin
 

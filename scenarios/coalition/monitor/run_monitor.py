@@ -68,12 +68,12 @@ class RunMonitor:
         self.checker.said(instance, statement)
         self.recorder.said(instance, statement, self.clock.now_us)
 
-    def handed_in(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
+    def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """A hospital signed an update of its own."""
         self.stall.interrupt()
         if self.secrecy is not None and origin.integers is not None:
-            self.secrecy.handed_in(slot, entry, origin.integers)
-        self.recorder.updates.handed_in(instance, slot, entry, replace(origin, integers=None))
+            self.secrecy.submitted(slot, entry, origin.integers)
+        self.recorder.updates.submitted(instance, slot, entry, replace(origin, integers=None))
 
     def appended(self, instance: str, block: Block, time_us: int) -> None:
         """A hospital put a block on its replica."""

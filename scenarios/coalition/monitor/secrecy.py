@@ -65,7 +65,7 @@ class SecrecyChecker:
         self._unopened: dict[int, set[str]] = {}
         self._settled: set[int] = set()
 
-    def handed_in(self, slot: int, entry: UpdateEntry, integers: NDArray[np.int64]) -> None:
+    def submitted(self, slot: int, entry: UpdateEntry, integers: NDArray[np.int64]) -> None:
         """Note the integers behind an update."""
         self._trained[entry] = slot, integers
 

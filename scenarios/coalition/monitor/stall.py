@@ -37,7 +37,7 @@ class StallDetector:
         self._quiet_count = 0
         self._turn_us = max(self._settled_us, self._clock.now_us + REST_US)
 
-    def is_all(self) -> bool:
+    def is_stalled(self) -> bool:
         """Whether only retransmissions remain; to be asked before each event."""
         if self._clock.peek() <= self._turn_us:
             return False

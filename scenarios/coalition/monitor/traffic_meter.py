@@ -47,7 +47,7 @@ class TrafficMeter:
         self._receivers[instance] = receive
         self._network.connect(instance, receive)
 
-    def go_over(self, network: Network) -> None:
+    def switch_to(self, network: Network) -> None:
         """Switch to another network; messages in flight are lost."""
         self._before.append(self._network.traffic())
         self._network = network

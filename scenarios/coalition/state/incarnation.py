@@ -112,7 +112,7 @@ class Incarnation:
         """A learner with the acceptance thresholds that follow from the ledger."""
         shared, replica, coalition = self.shared, self.replica, self.shared.coalition
         learner = learner_of(shared.scenario, coalition, self.config.instance, shared.batch)
-        learner.stand(replica.model, replica.best_score)
+        learner.set_threshold(replica.model, replica.best_score)
         if coalition.plan.thresholds.history:
             pairs = reversed(replica.tried)
             learner.remember((replica.file_of(base), replica.file_of(file)) for base, file in pairs)
@@ -159,7 +159,7 @@ class Incarnation:
         if before.holdings is not None:
             self._keep_record_list(block, before)
         elif self.replica.state.models is not before.models:
-            self.learner.stand(self.replica.model, self.replica.best_score)
+            self.learner.set_threshold(self.replica.model, self.replica.best_score)
         self.apply_consent()
         self._follow_epoch()
         self.signer.forget_before(block.core.height, ended=self.replica.state.ended)

@@ -49,7 +49,7 @@ class _Kept:
     signed: Annotated[Signed[Statement], SIGNED]
     block: Annotated[bytes, range(1, PAYLOAD_SIZE_MAX + 1)]
     """The future block, with the authors' signatures only."""
-    handed_in: tuple[_Shown, ...] = ()
+    handed_in: tuple[_Shown, ...] = ()  # its name is a key in the stored bytes
 
 
 _KEPT = codec(_Kept)
@@ -57,7 +57,7 @@ _KEPT = codec(_Kept)
 
 def write_proposal(signed: Signed[Statement], draft: Draft) -> bytes:
     """Encode a signed proposal for storage, without the files of its draft."""
-    shown = draft.handed_in
+    shown = draft.submitted
     if sum(len(each.delta) for each in shown) > SHOWN_SIZE_MAX:
         shown = ()
     updates = tuple(
@@ -104,7 +104,7 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
         attestations=seal.attestations,
         proofs=() if candidate.collection else _files(candidate.updates, blobs),
         total=b"" if candidate.total is None else blobs.get(candidate.total),
-        handed_in=tuple(_message(core.slot, candidate.base, each) for each in kept.handed_in),
+        submitted=tuple(_message(core.slot, candidate.base, each) for each in kept.handed_in),
     )
     return kept.signed, draft
 

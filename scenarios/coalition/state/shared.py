@@ -29,7 +29,7 @@ class Observer(Protocol):
     def said(self, instance: str, statement: Statement) -> None:
         """A hospital signed a statement of its own."""
 
-    def handed_in(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
+    def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """A hospital signed an update of its own."""
 
     def appended(self, instance: str, block: Block, time_us: int) -> None:

@@ -81,14 +81,14 @@ class Slot:
         proofs: tuple[bytes, ...] = (),
         total: bytes = b"",
         pledges: tuple[bytes, ...] = (),
-        handed_in: tuple[UpdateMessage, ...] = (),
+        submitted: tuple[UpdateMessage, ...] = (),
     ) -> Effects:
         """Put a candidate to the vote. The arguments are the fields of its `Draft`."""
         self.proposed = True
         core = accepted_core(self.state, candidate, self.now(), self.node)
         values = core_hash(core), core_hash(rejected_core(core))
         proposal = Propose(self.number, candidate_digest(candidate), *values)
-        draft = Draft(core, candidate, file, attestations, proofs, total, pledges, handed_in)
+        draft = Draft(core, candidate, file, attestations, proofs, total, pledges, submitted)
         self.keep_draft(draft, proposal)
         return (proposal,)
 

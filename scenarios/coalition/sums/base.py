@@ -138,7 +138,7 @@ class Aggregation(ABC):
         slot, place = self._slot, self._place
         slot.mine.signature_count += 1
         origin = slot.learner.origin(place.slot)
-        slot.observer.handed_in(slot.config.instance, place.slot, entry, origin)
+        slot.observer.submitted(slot.config.instance, place.slot, entry, origin)
         if slot.mine.own_updates is not None and not slot.learner.is_impersonated(place.slot):
             slot.mine.own_updates.add(entry.update)  # a thief does not write to the hospital's log
         return slot.signer.sign_update(place.slot, place.parent, place.base, entry)
@@ -166,7 +166,7 @@ class Aggregation(ABC):
         model: Candidate,
         parts: Sequence[Contribution],
         total: bytes = b"",
-        handed_in: tuple[UpdateMessage, ...] = (),
+        submitted: tuple[UpdateMessage, ...] = (),
     ) -> Effects:
         slot, entries = self._slot, tuple(part.entry for part in parts)
         base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
@@ -176,7 +176,7 @@ class Aggregation(ABC):
             attestations_of(parts),
             proofs=tuple(part.proof for part in parts if part.proof),
             total=total,
-            handed_in=handed_in,
+            submitted=submitted,
         )
 
 

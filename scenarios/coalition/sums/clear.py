@@ -81,7 +81,7 @@ class ClearAggregation(Aggregation):
         pairs = zip(parts, statuses, strict=True)
         admitted = [part for part, status in pairs if status is UpdateStatus.ADMITTED]
         shown = tuple(part.message(slot) for part in parts)
-        return self._propose_model(model, admitted, handed_in=shown)
+        return self._propose_model(model, admitted, submitted=shown)
 
 
 def _updates(parts: Sequence[Contribution]) -> Sequence[Update]:

@@ -83,7 +83,7 @@ class Draft:
     collection the masked sum."""
     pledges: tuple[bytes, ...] = ()
     """The pledge of each author; empty where updates are not hidden."""
-    handed_in: "tuple[UpdateMessage, ...]" = ()
+    submitted: "tuple[UpdateMessage, ...]" = ()
     """All updates of the round, aggregated or not, sorted by author. Only where single updates are
     filtered: every hospital then aggregates them again."""
 
@@ -118,7 +118,7 @@ class Draft:
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         seals = sum(len(seal.signature) + len(seal.node) for seal in self.attestations)
-        updates = sum(each.size_bytes for each in self.handed_in)
+        updates = sum(each.size_bytes for each in self.submitted)
         return len(core_bytes(self.core)) + sum(map(len, self.files)) + seals + updates
 
 
@@ -185,7 +185,7 @@ class StatementMessage(WireMessage):
         statements, draft = 1 + len(self.supporting), self.draft
         if draft is None:
             return Checks(statements)
-        return Checks(statements + len(draft.handed_in), len(draft.proofs))
+        return Checks(statements + len(draft.submitted), len(draft.proofs))
 
 
 @dataclass(frozen=True, slots=True)

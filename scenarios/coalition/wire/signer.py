@@ -107,7 +107,7 @@ class Signer:
             raise self._conflict(error) from None
         return Signed(statement, self._node, signature)
 
-    def forswear(self, statement: Statement) -> Signed[Statement]:
+    def sign_lie(self, statement: Statement) -> Signed[Statement]:
         """Sign a Byzantine statement: it is not stored, and may contradict any other."""
         label, fields = self._fields(statement)
         return Signed(statement, self._node, sign_value(self._key, label, fields))
