@@ -16,6 +16,7 @@ __all__ = [
     "costs",
     "founding",
     "hospital",
+    "keys",
     "learning",
     "learning_alone",
     "on_test",

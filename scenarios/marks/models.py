@@ -16,7 +16,7 @@ from tclearn.fl.model import from_bytes, spec_of, to_bytes
 from tclearn.fl.prepared import preprocessing
 from tclearn.fl.training.numerics import pin
 
-from ..coalition.founding import voting_key
+from ..coalition.keys import voting_key
 from ..runs.models import RecordedModel, recorded_model
 from ..runs.recorded import unpacked, with_data
 from ..scenario.data import divided

@@ -72,7 +72,7 @@ _MASKS = (
     ),
     Defence(
         "the masks of one run serve in another",
-        "scenarios/coalition/founding.py",
+        "scenarios/coalition/keys.py",
         "[scenario.seed, run, node]",
         "[scenario.seed, node]",
         _EPOCHS + "no_two_runs_have_the_same_secrets",
