@@ -92,7 +92,8 @@ price-of-secrecy:
   title: updates
   rows: [updates]
   columns:
-    accuracy under sign flip: {attack: turned update x20}
+    gain: {attack: none, of: test_gain}
+    effect of a sign flip: {attack: turned update x20, of: difference}
     "% backdoor success": {attack: backdoor, of: trigger_rate}
     ms per block: {attack: none, of: round_us}
     MB: {attack: none, of: bytes}
@@ -132,7 +133,8 @@ checks-against-attacks:
   rows: [check]
   columns:
     "% label flips stopped": {attack: turned labels, of: detection_rate}
-    accuracy: {attack: turned labels}
+    gain: {attack: turned labels, of: test_gain}
+    over no check: {attack: turned labels, of: difference}
     honest updates left out: {attack: turned labels, of: honest_left_out}
     "% backdoor success": {attack: backdoor, of: trigger_rate}
 validation-ablation:
@@ -141,7 +143,8 @@ validation-ablation:
   columns:
     "% sign flips rejected": {attack: sign-flip, of: detection_rate}
     "% honest rejected": {attack: nan, of: false_alarm_rate}
-    accuracy under sign flip: {attack: sign-flip}
+    gain under sign flip: {attack: sign-flip, of: test_gain}
+    gain under scaling: {attack: scaling, of: test_gain}
 knows-the-rule:
   title: gain
   rows: [judged by]
@@ -156,18 +159,22 @@ usual-losses:
   columns:
     "% honest rejected": {attack: sign-flip, of: false_alarm_rate}
     "% sign flips rejected": {attack: sign-flip, of: detection_rate}
-    accuracy under adaptive attack: {attack: knows the rules}
+    gain under adaptive attack: {attack: knows the rules, of: test_gain}
 unlike-hospitals:
   title: limit on loss
   rows: [admission]
   where: {attack: sign-flip}
-  columns: {"honest quarantined, of 5": {}, "% sign flips stopped": {of: detection_rate}, accuracy: {of: test_score}}
+  columns: {"honest quarantined, of 5": {}, "% sign flips stopped": {of: detection_rate}, gain: {of: test_gain}}
 norm-bound-sweep:
-  title: "% honest updates above the bound"
-  rows: [case]
-  where: {case: [rate 0.01, rate 0.03, rate 0.1]}
+  title: bound
+  rows: [proof.norm_bound]
   keep: [detection_rate, poisoned_over_rate]
-  columns: proof.norm_bound
+  columns:
+    "% honest updates above it, rate 0.01": {case: rate 0.01}
+    rate 0.03: {case: rate 0.03}
+    rate 0.1: {case: rate 0.1}
+    gain, rate 0.1: {case: rate 0.1, of: test_gain}
+    with an attacker within it: {case: one within the bound, of: test_gain}
 second-source:
   title: defence
   rows: [defence]
@@ -179,7 +186,7 @@ zkfl-pq:
 peer-review:
   title: data
   rows: [data are]
-  columns: {accuracy: {}, noisy updates accepted: {of: poisoned_accepted}}
+  columns: {gain: {of: test_gain}, effect of reviews: {of: difference}, noisy updates accepted: {of: poisoned_accepted}}
 federated-pooled-local:
   title: accuracy
   rows: [patients, training.scheme]
@@ -189,14 +196,22 @@ federated-pooled-local:
     with G: {of: test_local_with_global}
     pooled: {of: test_pooled}
 non-iid:
-  title: accuracy; α
-  rows: [training.scheme]
+  title: α
+  rows: [data.alpha]
   keep: [mean_score, false_alarm_rate]
-  columns: data.alpha
+  columns:
+    accuracy, fedavg: {training.scheme: fedavg}
+    effect of skew: {training.scheme: fedavg, of: difference}
+    gain: {training.scheme: fedavg, of: test_gain}
+    effect of skew, sequential: {training.scheme: sequential, of: difference}
 sequential-vs-fedavg:
-  title: accuracy; rounds
-  rows: [training.scheme]
-  columns: rounds
+  title: rounds
+  rows: [rounds]
+  columns:
+    accuracy, sequential: {training.scheme: sequential}
+    fedavg: {training.scheme: fedavg}
+    difference: {training.scheme: fedavg, of: difference}
+    gain, fedavg: {training.scheme: fedavg, of: test_gain}
 price-of-privacy:
   title: ε
   rows: [privacy.epsilon]
@@ -207,4 +222,4 @@ price-of-privacy:
 dose-planning:
   title: expected outcome, %
   rows: [patients]
-  columns: {coalition: {}, hospital alone: {of: test_local}, pooled: {of: test_pooled}}
+  columns: {coalition: {}, hospital alone: {of: test_local}, with G: {of: test_local_with_global}, pooled: {of: test_pooled}}
