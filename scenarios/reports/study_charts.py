@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from ..text.words import percent_of_one
 from .chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
 from .page_parts import Part
 from .palette import series
@@ -280,7 +281,7 @@ def _ends(found: Sequence[Results | None], end: str, scale: Scale) -> tuple[floa
 def _about(results: Results) -> str:
     question = results["question"]
     meaning = meaning_of(question.get("of"))
-    return f"{meaning}Intervals have {question['confidence']:.0%} confidence."
+    return f"{meaning}Intervals have {percent_of_one(question['confidence'], 0)} confidence."
 
 
 def _asked(results: Results) -> str:
@@ -289,7 +290,11 @@ def _asked(results: Results) -> str:
     match question["kind"]:
         case "quantile":
             share = question["quantile"]
-            return f"Median of {of}" if share == 0.5 else f"Quantile {share:.0%} of {of}"
+            return (
+                f"Median of {of}"
+                if share == 0.5
+                else f"Quantile {percent_of_one(share, 0)} of {of}"
+            )
         case "mean":
             return f"Mean of {of}"
         case _:

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..studies.measures import MEASURES
+from ..text.words import percent_of_one
 from .chart import ChartAxis
 
 
@@ -25,7 +26,8 @@ class Scale:
         """Format a value."""
         if value is None:
             return "-"
-        return f"{value * self.factor:.1%}" if self.axis.percent else f"{value * self.factor:.4g}"
+        scaled = value * self.factor
+        return percent_of_one(scaled) if self.axis.percent else f"{scaled:.4g}"
 
 
 def scale_of(measure: str | None, kind: str) -> Scale:

@@ -11,7 +11,7 @@ from ..studies.measures import baselines_in
 from ..studies.results import StudyResults
 from ..studies.store import RESULTS_FILE, SUMMARY_FILE, read_json
 from ..text.parts import Span, Table, Text
-from ..text.words import or_dash, percent, plural, threshold_words
+from ..text.words import or_dash, percent, percent_of_one, plural, threshold_words
 from .page_parts import Absent, Page, PageSection, Part, Verdict
 from .study_axes import axes_of, value_words
 from .study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
@@ -104,7 +104,7 @@ def _facts(results: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     if results["thresholds"]:
         located = sum(each["located"] is not None for each in results["thresholds"])
         yield "thresholds located", f"{located} of {len(results['thresholds'])}"
-    yield "confidence", f"{question['confidence']:.0%}"
+    yield "confidence", percent_of_one(question["confidence"], 0)
     yield "seed", str(results.get("seed", ""))
 
 
@@ -162,7 +162,7 @@ def _thresholds(results: Mapping[str, Any]) -> Part:
 
 
 def _share(value: float | None) -> str:
-    return "-" if value is None else f"{value:.1%}"
+    return "-" if value is None else percent_of_one(value)
 
 
 def _agreement(agrees: bool | None) -> Text:

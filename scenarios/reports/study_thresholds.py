@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from ..text.words import percent_of_one
 from .chart import BarChart, Bars, Chart, ChartAxis, Line, LineChart
 from .page_parts import Part
 from .palette import series
@@ -89,7 +90,9 @@ def _threshold_lines(results: Results, where: Where, lines: str | None) -> Chart
 def _threshold_note(found: Results, name: str) -> str:
     size = found["axes"].get(HOSPITALS, "")
     theory = "no prediction" if found["theory"] is None else f"theory: {found['theory']}"
-    confidence = f"{found['confidence']:.0%} confidence, {found['replications']} replications"
+    confidence = (
+        f"{percent_of_one(found['confidence'], 0)} confidence, {found['replications']} replications"
+    )
     held = found.get("provisional") or f"holds with {found['located']}, not with more"
     return f"{name}, {size} hospitals\n{held}\n{theory}\n{confidence}"
 

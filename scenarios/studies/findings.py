@@ -5,7 +5,7 @@ from math import isclose
 from typing import Any, Final, Literal
 
 from ..scenario.units import PPM
-from ..text.words import threshold_words
+from ..text.words import percent_of_one, threshold_words
 from .axes import matches, named
 from .claims import Bound, Expectation, OtherCells, ThresholdClaim
 from .measures import MEASURES
@@ -314,12 +314,12 @@ def _value(value: Bound | None, of: str | None) -> str:
         return "none"
     measure = MEASURES.get(of or "")
     if measure is not None and measure.kind == "status":
-        return f"{value:.1%}"
+        return percent_of_one(value)
     match "" if measure is None else measure.unit:
         case "us":
             return f"{value / _UNIT_US:.3f} s"
         case "ppm":
-            return f"{value / _UNIT_US:.1%}"
+            return percent_of_one(value / _UNIT_US)
         case unit:
             return f"{value:g} {unit}".rstrip()
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from ..text.parts import Part, Span, Table, Text, bad, dim, expectation, good, unsure
 from ..text.shell import command_line, shell_word
-from ..text.words import or_dash
+from ..text.words import or_dash, percent_of_one
 from .axes import named
 from .findings import is_refuted
 from .measures import MEASURES, SAFETY, baselines_in
@@ -38,8 +38,9 @@ def result_parts(results: Mapping[str, Any], directory: Path) -> Iterator[Part]:
         yield unsure("?"), f": no run failed, but termination is {provisional[0]['provisional']}"
     bounds = [_bound(each) for each in results["thresholds"] if not each.get("provisional")]
     if any(each.startswith("at most") for each in bounds):
+        confidence = percent_of_one(results["question"]["confidence"], 0)
         yield (
-            f"at most: upper {results['question']['confidence']:.0%} confidence limit for the "
+            f"at most: upper {confidence} confidence limit for the "
             "failure rate at the largest tolerated number"
         )
     if any("distinct" in each for each in bounds):
@@ -177,11 +178,16 @@ def _cells(results: Mapping[str, Any]) -> Table:
         "rate": f"rate of {question['is']}",
         "mean": "mean",
         "difference": f"more than {named(question.get('against', {}))}",
-    }.get(question["kind"], f"{question['quantile']:.0%} quantile")
+    }.get(question["kind"], f"{percent_of_one(question['quantile'], 0)} quantile")
     theory = any(cell["estimate"]["theory"] is not None for cell in results["cells"])
     beside = baselines_in(results)
     paired = any("difference" in cell for cell in results["cells"])
-    columns = [*map(_heading, names), "of", head, f"{question['confidence']:.0%} interval"]
+    columns = [
+        *map(_heading, names),
+        "of",
+        head,
+        f"{percent_of_one(question['confidence'], 0)} interval",
+    ]
     columns += [f"minus {named(question.get('against', {}))}, paired"] if paired else []
     columns += [*beside.values(), *(["theory"] if theory else []), "replications"]
     rows: list[Sequence[Text]] = []
@@ -212,12 +218,12 @@ def value(number: float | None, of: str) -> str:
         return "-"
     measure = MEASURES[of]
     if measure.kind == "status":
-        return f"{number:.1%}"
+        return percent_of_one(number)
     match measure.unit:
         case "us":
             return f"{number / 1e6:.3f} s"
         case "ppm":
-            return f"{number / 1e6:.1%}"
+            return percent_of_one(number / 1e6)
         case unit:
             return f"{number:,.6g} {unit}".rstrip()
 

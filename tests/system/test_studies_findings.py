@@ -158,7 +158,7 @@ RESULTS: dict[str, Any] = {
         (
             {"of": "termination", "at_least": "95 %"},
             False,
-            "hospitals=7, protocol.name=pbft: 90.0%",
+            "hospitals=7, protocol.name=pbft: 90.0 %",
         ),
         (
             {"of": "termination", "where": {"protocol.name": "scp"}, "at_least": "95 %"},
@@ -173,7 +173,7 @@ RESULTS: dict[str, Any] = {
                 "based_on": "interval",
             },
             False,
-            "72.2% to 100.0%",
+            "72.2 % to 100.0 %",
         ),
         (
             {

@@ -228,7 +228,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         ("replications=5", "question.level=50 %"),
         (
             "--set replications=5: replications: expected at least 9, without which no probe of a "
-            "threshold is decided with a confidence of 95.0%, found 5"
+            "threshold is decided with a confidence of 95.0 %, found 5"
         ),
     ),
     # adversaries
