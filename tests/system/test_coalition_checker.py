@@ -20,6 +20,7 @@ from tclearn.scenarios.coalition.learning.poisoning import Poisoning
 from tclearn.scenarios.coalition.monitor.checker import InvariantChecker
 from tclearn.scenarios.runtime.findings import CONDITIONAL, Finding, Invariant, Status
 from tests.core.forge import Forge, grow, model_bytes, start
+from tests.system.engine import run
 
 HONEST = frozenset({"h1", "h2"})
 
@@ -122,20 +123,20 @@ def test_a_poisoned_update_in_an_accepted_model_violates_containment() -> None:
         assert watch.findings(still_running=True)[Invariant.CONTAINMENT].status is expected
 
 
-def test_hidden_updates_are_of_the_slot_in_which_they_were_handed_in() -> None:
-    """Whoever poisons after the collection has no part in its model, however late that comes."""
-    forge = Forge()
-    genesis, first, *_ = forge.blocks()
-    body = first.core.body
-    assert isinstance(body, ModelCandidate)
-    opened = replace(body, collection=core_hash(first.core))
-    later = replace(first, core=replace(first.core, slot=3, height=3, body=opened))
-    for first_round, expected in ((1, Status.VIOLATED), (2, Status.HELD)):
-        poisoning = Poisoning(Attack("nan"), first_round, 9)
-        watch = checker(forge, genesis, {body.updates[0].author: (poisoning,)})
-        for block in (first, later):
-            watch.appended("h1", block, 1)
-        assert watch.findings(still_running=True)[Invariant.CONTAINMENT].status is expected
+@pytest.mark.parametrize("poisoned", [1, 2])
+def test_masked_updates_belong_to_the_round_of_their_model(tmp_path, poisoned):
+    """Keys and collections take slots, but are no rounds."""
+    masked = """
+    training: {epochs: 1, scheme: fedavg}
+    proof: {norm_bound: 0.5}
+    protection: {aggregation: masking}
+    """
+    harmless = {"kind": "poison", "hospital": "hospital-1", "attack": "scaling", "factor": 1}
+    once = {"from_round": poisoned, "until_round": poisoned}
+    found = run(tmp_path, masked, faults=[harmless | once])
+    assert found.types == ["epoch", "collected", "accepted", "collected", "accepted", "end"]
+    reason = found.outcome.findings[Invariant.CONTAINMENT].reason
+    assert f"at height {2 * poisoned + 1} an accepted model" in reason
 
 
 def test_a_rejected_poisoned_candidate_is_contained() -> None:
