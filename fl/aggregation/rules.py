@@ -83,13 +83,13 @@ def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
     """
     if _has_outlier(updates):  # the mean is too far from the result to start there
         centred = updates.to(torch.float64) - median(updates)
+        products = centred @ centred.T
         lengths: torch.Tensor = centred.norm(dim=1)
         weights = 1 / lengths.clamp(min=float(lengths.median()) + 1e-30)
         weights /= weights.sum()
     else:
-        centred = _centred(updates)
+        products = _centred_products(updates)
         weights = torch.full((len(updates),), 1 / len(updates), dtype=torch.float64)
-    products = centred @ centred.T
     for _ in range(steps):
         inner = products @ weights
         squares = products.diagonal() - 2 * inner + weights @ inner
@@ -97,7 +97,7 @@ def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
         least = 1e-6 * float(distances.median()) + 1e-30
         weights = 1 / distances.clamp(min=least)
         weights /= weights.sum()
-    return (weights @ centred.copy_(updates)).to(torch.float32)  # reuses the float64 memory
+    return torch.cat([weights @ each.double() for each in updates.split(_BLOCK_COLUMNS, 1)]).float()
 
 
 def centred_clipping(
@@ -154,13 +154,13 @@ def squared_distances(updates: torch.Tensor) -> torch.Tensor:
     return distances.fill_diagonal_(0)
 
 
-def _centred(updates: torch.Tensor) -> torch.Tensor:
-    """Return ``(updates - updates.mean(0)).double()``, in blocks that stay in the CPU's cache."""
-    centre, centred = updates.mean(0), torch.empty_like(updates, dtype=torch.float64)
-    for start in range(0, len(centre), _BLOCK_COLUMNS):
-        block = slice(start, start + _BLOCK_COLUMNS)
-        centred[:, block] = updates[:, block] - centre[block]
-    return centred
+def _centred_products(updates: torch.Tensor) -> torch.Tensor:
+    """Return the Gram matrix float64[n, n] of the centred rows, by blocks that fit the cache."""
+    products = torch.zeros(len(updates), len(updates), dtype=torch.float64)
+    for block in updates.split(_BLOCK_COLUMNS, 1):
+        centred = (block - block.mean(0)).double()
+        products.addmm_(centred, centred.T)
+    return products
 
 
 def _has_outlier(updates: torch.Tensor) -> bool:

@@ -7,16 +7,19 @@ import pytest
 import torch
 
 from tclearn.crypto.encoding import encode
-from tclearn.fl.aggregation.rules import _BLOCK_COLUMNS, _centred
+from tclearn.fl.aggregation.rules import _BLOCK_COLUMNS, _centred_products
 from tclearn.ledger.format.block import Core, RecordType, core_hash
 
 ONE, TWO = bytes([1] * 32), bytes([2] * 32)
 
 
 @pytest.mark.parametrize("length", [1, _BLOCK_COLUMNS, 2 * _BLOCK_COLUMNS + 1])
-def test_centring_in_blocks_equals_centring_at_once(length):
+def test_products_in_blocks_equal_the_products_of_whole_rows(length):
     updates = torch.randn((7, length), generator=torch.Generator().manual_seed(length))
-    assert torch.equal(_centred(updates), (updates - updates.mean(0)).double())
+    centred = (updates - updates.mean(0)).double()
+    torch.testing.assert_close(
+        _centred_products(updates), centred @ centred.T, rtol=1e-6, atol=1e-5
+    )
 
 
 def test_maps_with_the_same_keys_keep_their_values_and_one_order():
