@@ -28,7 +28,7 @@ def names_in(column: Column, gaps: MissingValues) -> Names:
 
 
 def words_in(column: Column, rows: Truths) -> Mapping[str, int]:
-    """Return how often each text stands in some rows."""
+    """Return the frequency of each text in some rows."""
     counted = filled(as_text(column.filter(mask_array(rows)))).value_counts()
     return {each["values"].as_py(): each["counts"].as_py() for each in counted}
 

@@ -30,7 +30,7 @@ _PARTS: Final[dict[Order, tuple[int, int, int]]] = {
     "day-first": (2, 1, 0),
     "month-first": (2, 0, 1),
 }
-"""Where year, month and day stand."""
+"""The positions of year, month and day."""
 
 
 def is_time(column: Column) -> bool:

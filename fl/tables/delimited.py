@@ -47,12 +47,8 @@ def read_delimited(
 ) -> Table:
     """Read a text file.
 
-    Args:
-        path: The file.
-        label: A column that it has, by which header and separator are known; may be empty.
-        names: The names of the columns, of a file without a header.
-        encoding: What the scenario says that it is saved in.
-        decimal: What the scenario says that stands before decimals.
+    The `label` column, if given, identifies header and separator. `names` are the columns of a file
+    without a header. `encoding` and `decimal` are those that the scenario declares.
 
     Raises:
         DataError: One sentence with the file and the line of the first problem.
@@ -99,7 +95,7 @@ class _Body:
     start: int
     """Where the first of these rows begins, in bytes."""
     line: int
-    """How many lines stand above."""
+    """The number of lines above."""
     separator: str
 
     def rows(self) -> Iterator[Row]:

@@ -17,8 +17,7 @@ _MARKS: Final = (  # of UTF-32 first: its mark begins with that of UTF-16
     (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
 _LIKELY: Final = ("cp1252", "cp1250", "cp1253", "cp1251", "cp1254", "cp932", "gb18030")
-"""What Windows saves text in: Western and Central Europe, Greek, Cyrillic, Turkish, Japanese,
-Chinese."""
+"""Windows code pages: Western and Central Europe, Greek, Cyrillic, Turkish, Japanese, Chinese."""
 _NOT_TEXT: Final = {
     b"PK\x03\x04": "a workbook or ZIP archive; name it .xlsx, or unpack it",
     b"\xd0\xcf\x11\xe0": "an old or encrypted Excel workbook; save it as .xlsx or CSV",

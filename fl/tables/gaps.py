@@ -15,7 +15,7 @@ USUAL: Final = frozenset(
     | {"unbekannt", "inconnu", "inconnue", "desconocido", "sconosciuto", "onbekend", "#n/a n/a"}
     | {"#n/a", "#na", "#null!", "#num!", "#ref!", "#value!", "#name?", "#div/0!", "#####"}
 )
-"""What people and spreadsheets write where nothing is known, as `fl.text.folded` gives it."""
+"""The usual texts for a missing value, as `fl.text.folded` gives them."""
 
 CLASSES_TOO: Final = frozenset({"none", "pending"})
 """Those that may be a class or a category: no disease, for one."""

@@ -26,7 +26,7 @@ class Row(NamedTuple):
     end: int
     """Where the next one begins, in bytes; 0 where the file is no text."""
     cells: Sequence[str]
-    """What stands in it."""
+    """Its cells."""
 
 
 def looks_like_number(cell: str) -> bool:
@@ -62,7 +62,7 @@ class Header(NamedTuple):
     last: int
     """The index of its last row."""
     remarks: tuple[str, ...]
-    """What was skipped or joined."""
+    """Remarks on skipped or joined lines."""
 
 
 def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:

@@ -34,11 +34,7 @@ def measured(
 ) -> Floats:
     """Return a column as numbers, float64[n]; NaN where a value is missing.
 
-    Args:
-        table: Where it stands.
-        name: The column.
-        rule: What is said of it.
-        elsewhere: What the other columns show of decimals.
+    `elsewhere` is the decimal separator that the other columns show.
 
     Raises:
         DataError: A cell is neither a number nor declared to be missing.
@@ -194,7 +190,7 @@ def unclear(text: str) -> str:
 
 
 def unit_of(text: str) -> str:
-    """Return what stands behind a number; empty if it is no number with a unit."""
+    """Return the unit after a number; empty if it is no number with a unit."""
     found = _WITH_UNIT.fullmatch(text)
     return found.group(2).strip() if found else ""
 

@@ -25,7 +25,7 @@ class Names:
     """The texts that stood for a missing one."""
 
     def counts(self) -> Mapping[str, int]:
-        """Return how often each name stands there, as it first appears."""
+        """Return the frequency of each name, in its first spelling."""
         counts = np.bincount(self.codes[self.codes >= 0], minlength=len(self.texts))
         return dict(zip(self.texts, counts.tolist(), strict=True))
 

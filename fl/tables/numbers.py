@@ -43,12 +43,10 @@ class Numbers:
 def numbers_of(
     column: Column, declared: Sign | None, elsewhere: Callable[[], Sign | None]
 ) -> Numbers:
-    """Read a column of text as numbers.
+    """Read a column of text, with nulls for missing values, as numbers.
 
-    Args:
-        column: The cells; null where a value is missing.
-        declared: What stands before decimals, if the scenario says it.
-        elsewhere: What other columns of the file show.
+    `declared` is the scenario's decimal separator, and `elsewhere` that of the file's other
+    columns.
     """
     for sign in (".", ","):
         values = _uniform(column, sign)
@@ -59,9 +57,9 @@ def numbers_of(
 
 
 def sign_shown(table: Table) -> Sign | None:
-    """Return what stands before decimals, as the columns of a file show it; None if nothing does.
+    """Return the decimal separator that the columns of a file show, or None.
 
-    Where commas separate cells, it is a point.
+    If commas separate the cells, it is a point.
     """
     texts = [column for column in table.columns if is_text(column)]
     shown = [sign for sign in _OTHER if any(_shows(column, sign) for column in texts)]
@@ -71,9 +69,9 @@ def sign_shown(table: Table) -> Sign | None:
 
 
 def _uniform(column: Column, sign: Sign) -> Floats | None:
-    """Return the numbers of a column in which one sign stands before decimals, and shows it.
+    """Return the numbers of a column with one evident decimal separator.
 
-    That is how nearly all columns are, and it is quick.
+    This is the fast path for nearly all columns.
     """
     if sign == ",":
         if _any(compute.match_substring(column, ".")):
@@ -129,7 +127,7 @@ def _mixed(column: Column, declared: Sign | None, elsewhere: Callable[[], Sign |
 
 
 def _known(texts: Column, sign: Sign, elsewhere: Callable[[], Sign | None]) -> Sign | None:
-    """Return what stands before decimals in a column, if anything shows what `sign` is for."""
+    """Return a column's decimal separator, if anything shows the role of `sign`."""
     other = _OTHER[sign]
     before_decimals = _shows(texts, sign)
     between_thousands = _matches(texts, _grouped(other)).any()
@@ -161,7 +159,7 @@ def _decimal(sign: Sign) -> str:
 
 
 def _either(sign: Sign) -> str:
-    """A number in which the sign may stand before decimals or between thousands."""
+    """A number in which the sign may separate decimals or thousands."""
     return rf"^[+-]?[1-9]\d{{0,2}}[{sign}]\d{{3}}$"
 
 

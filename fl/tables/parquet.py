@@ -33,11 +33,7 @@ def read_parquet(path: Path) -> Table:
 
 
 def typed_table(path: Path, found: Any) -> Table:
-    """Return a table of Arrow as one that was read.
-
-    Args:
-        path: Where it stands, for messages.
-        found: A `pyarrow.Table`; what pandas says in it of its index is used.
+    """Convert a `pyarrow.Table`, using its pandas metadata on the index.
 
     Raises:
         DataError: A name stands there twice, or a column holds lists or the like.

@@ -6,7 +6,7 @@ from typing import Final, Literal
 from .gaps import MissingValues
 
 Sign = Literal[".", ","]
-"""What stands before decimals."""
+"""A decimal separator."""
 
 Order = Literal["year-first", "day-first", "month-first"]
 """How the parts of a date follow each other."""
@@ -19,10 +19,10 @@ class ColumnRule:
     """How the cells of a column are read as numbers."""
 
     gaps: MissingValues
-    """What stands for a missing value."""
+    """The texts for a missing value."""
     limits: bool = False
     """Whether `<0.1` is read as 0.1, and `>100` as 100."""
     unit: str | None = None
-    """What may stand behind a number."""
+    """The unit that may follow a number."""
     dates: Order | None = None
-    """In which order the parts of a date stand, if the column holds dates."""
+    """The order of the parts of a date, if the column holds dates."""

@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Final
 
 TEXT_SUFFIXES: Final = (".csv", ".tsv", ".tab", ".txt")
-"""Of text files whose cells stand between separators."""
+"""Of delimited text files."""
 
 WORKBOOK_SUFFIXES: Final = (".xlsx", ".xlsm")
 

@@ -34,7 +34,7 @@ class Table:
     """The cells of a file, column by column."""
 
     path: Path
-    """Where they stand."""
+    """The file."""
     names: tuple[str, ...]
     """One per column, each another."""
     columns: tuple[Column, ...]
@@ -46,15 +46,15 @@ class Table:
     header_line: int = 1
     """The line of the names; 0 where the file has none."""
     decimal: Sign | None = None
-    """What stands before decimals, if the scenario says so; else each column shows it."""
+    """The scenario's decimal separator, if declared; else each column shows it."""
     separator: str = ""
-    """What separates cells; empty where cells have types."""
+    """The separator of cells; empty if cells have types."""
     index: tuple[str, ...] = ()
     """Columns that only number the rows: no feature unless a scenario names them."""
     categories: frozenset[str] = frozenset()
     """Columns that hold categories, as the file itself says."""
     remarks: tuple[str, ...] = ()
-    """What was passed over, a sentence each."""
+    """Remarks on skipped content, a sentence each."""
 
     def __len__(self) -> int:
         return len(self.rows)

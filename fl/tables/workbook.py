@@ -31,18 +31,16 @@ _DAMAGED: Final = (
     *(zipfile.BadZipFile, zlib.error, EOFError, RuntimeError),
     *(InvalidFileException, ParseError, LookupError, TypeError, ValueError),
 )
-"""What zipfile and openpyxl raise for a damaged file."""
+"""The errors of zipfile and openpyxl for a damaged file."""
 
 Cells = Sequence[Any]
 
 
 def read_workbook(path: Path, label: str, decimal: Sign | None = None) -> Table:
-    """Read a workbook; numbers, truths and dates keep their types.
+    """Read a workbook; numbers, booleans and dates keep their types.
 
-    Args:
-        path: The file.
-        label: A column that the table has, by which its sheet is known; may be empty.
-        decimal: What the scenario says that stands before decimals of numbers saved as text.
+    The `label` column, if given, identifies the sheet. `decimal` is the declared separator for
+    numbers saved as text.
 
     Raises:
         DataError: It is no workbook, or several of its sheets may be meant.

@@ -28,7 +28,7 @@ class Found(Generic[CaseT_co]):
 
 @dataclass(frozen=True, slots=True)
 class CaseTrace:
-    """What happened in one case."""
+    """The events of one case."""
 
     lines: tuple[str, ...]
     """The events, in words."""

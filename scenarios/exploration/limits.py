@@ -14,7 +14,7 @@ CASES_MAX = 10**12
 
 @dataclass(frozen=True, slots=True)
 class Limit:
-    """When to stop, besides at a violation."""
+    """The limits of a search that finds no violation."""
 
     cases: int | None = None
     """After so many cases."""

@@ -29,7 +29,7 @@ class Setting:
     value: Any
     """As in the file."""
     origin: YamlPath
-    """Where the file says so."""
+    """Its place in the file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,14 +37,14 @@ class Point:
     """One value of an axis."""
 
     label: Label
-    """What it is called."""
+    """Its name."""
     settings: tuple[Setting, ...]
-    """What it sets."""
+    """The keys that it sets."""
 
 
 @dataclass(frozen=True, slots=True)
 class Axis:
-    """What differs between cells."""
+    """A parameter that differs between cells."""
 
     name: str
     """A path of the scenario, or a name of the author's."""
@@ -53,7 +53,7 @@ class Axis:
 
     @property
     def labels(self) -> tuple[Label, ...]:
-        """What its values are called."""
+        """The names of its values."""
         return tuple(point.label for point in self.points)
 
 
@@ -91,7 +91,7 @@ def combinations(axes: Sequence[Axis]) -> Iterator[tuple[Point, ...]]:
 
 
 def count_of(axes: Sequence[Axis]) -> int:
-    """How many combinations there are."""
+    """The number of combinations."""
     count = 1
     for axis in axes:
         count *= len(axis.points)

@@ -25,10 +25,10 @@ Tags: TypeAlias = Mapping[str, Mapping[str, Sequence[NodeId]]]
 
 @dataclass(frozen=True, slots=True)
 class Chance:
-    """How hospitals come to be faulty."""
+    """A model of random faults."""
 
     ppm: int
-    """How likely each is, in millionths."""
+    """The probability of each fault, in millionths."""
     population: int | None = None
     """Of how many the hospitals are drawn, of whom that fraction is faulty; None if each is faulty
     by itself."""

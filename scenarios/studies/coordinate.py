@@ -75,7 +75,7 @@ def carry_out(
 
 
 class _Coordinator:
-    """What is open, and what is in flight."""
+    """The open cells, and the batches in flight."""
 
     def __init__(
         self, plan: StudyPlan, directory: StudyDirectory, identity: str, progress: Progress

@@ -20,9 +20,9 @@ Axes = Mapping[str, Sequence[Label]]
 def check_expectations(
     expected: Sequence[Expectation], axes: Sequence[tuple[str, Sequence[Label]]], file: StudyFile
 ) -> None:
-    """Check that what is expected can come out at all.
+    """Check that the expectations can be met at all.
 
-    Values that an override took out of an axis may still be expected; nothing comes of that.
+    An expectation may name a value that an override removed from its axis; it is then ignored.
 
     Raises:
         StudyError: An axis, a value or a measure does not exist; one sentence.

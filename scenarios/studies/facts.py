@@ -65,7 +65,7 @@ class ExpectationResult(_Shape):
 
 
 class QuestionAsked(_Shape):
-    """What the study estimates."""
+    """The question of the study."""
 
     kind: str
     of: str | None

@@ -13,14 +13,14 @@ from .task import Task
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """What is asked of a family, as numbers."""
+    """The question of a family, as numbers."""
 
     kind: str
     """Rate, mean, quantile or threshold."""
     of: str
     """The measure."""
     status: str
-    """What is counted, for rates and thresholds."""
+    """The counted status, for rates and thresholds."""
     quantile: float
     """Which, for quantiles."""
     level: float
@@ -32,7 +32,7 @@ class Question:
     search: str
     """Bisection, or every."""
     adversaries: tuple[str, ...] = ()
-    """Whose attacks are tried, of a portfolio; none if the study says what the faulty do."""
+    """The adversaries of a portfolio; none if the study specifies the fault."""
     budget: int = 0
     """How many attacks are tried with each number of faulty hospitals."""
     against: Mapping[str, Label] = field(default_factory=dict)
@@ -59,9 +59,8 @@ class Cell:
     axes: Mapping[str, Label]
     """Its values; `faulty` last if there is one."""
     task: Task
-    """What its replications depend on."""
+    """The inputs of its replications."""
     question: Question
-    """What is asked of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +76,6 @@ class Family:
     counts: tuple[int, ...] | None
     """The numbers of faulty hospitals, ascending; None if there is no such axis."""
     question: Question
-    """What is asked."""
     replications: Replications = 100
     """How many replications each of its cells has."""
 
@@ -101,7 +99,7 @@ class Family:
 
     @property
     def error(self) -> float:
-        """What each probe of a threshold may err, so that the threshold is right as asked."""
+        """The error allowed to each probe, so that the threshold has the stated confidence."""
         count = len(self.counts or (0,))
         if self.question.search == "every":
             return (1 - self.question.confidence) / count
@@ -123,7 +121,7 @@ class Family:
 
 
 def fewest(level: float, error: float) -> int:
-    """The fewest replications that can decide a probe: if all of them are alike."""
+    """The fewest replications that can decide a probe, if all have the same result."""
     count = 1
     while decide(count, count, level, error) is None and decide(0, count, level, error) is None:
         count += 1

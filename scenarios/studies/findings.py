@@ -17,7 +17,7 @@ SHOWN_MAX: Final = 3
 _UNIT_US: Final = 1_000_000
 
 Results = Mapping[str, Any]
-"""What ``results.json`` says, as far as it is known."""
+"""The content of ``results.json``, as far as it is known."""
 
 
 Paired = Callable[[str, Results, Results], Interval | None]
@@ -79,7 +79,7 @@ def _of_theory(where: Mapping[str, Any], results: Results) -> _Judgement:
 
 
 _DOUBT: Final = 0.01
-"""How likely sound rates are refused: in all cells together (union bound)."""
+"""The probability that correct rates are refused in any cell (union bound)."""
 
 
 def _of_rates(where: Mapping[str, Any], results: Results) -> _Judgement:
@@ -158,7 +158,7 @@ def _breaks_below(claim: ThresholdClaim, threshold: Results) -> bool:
 
 
 def _claimed(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, int | None], bool]]:
-    """What is claimed, in words and as a test of the greatest that holds, the least that breaks."""
+    """A claim in words, and as a test of the last tolerated and the first fatal number."""
     words, tests = [], list[Callable[[int | None, int | None], bool]]()
     if claim.located == "never":
         words.append("no number of faulty hospitals breaks it")

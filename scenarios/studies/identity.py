@@ -20,7 +20,7 @@ from .source import CALIBRATION_SUFFIXES, resolved
 _LABEL: Final = "tclearn/study/v1"
 
 _APART: Final = ("description", "expect")
-"""What changes no cell."""
+"""The keys that change no cell."""
 
 _SUFFIXES: Final = tuple(
     {suffix for each in FILES.values() for suffix in each} | {*CALIBRATION_SUFFIXES}

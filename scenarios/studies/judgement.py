@@ -13,14 +13,11 @@ from ..scenario.faults import Crash, Silence, hospital_of
 
 
 def judged(trial: Trial, outcome: TrialOutcome) -> Status:
-    """Whether each candidate was adopted exactly if all correct hospitals, alike, say so.
+    """Whether each candidate was adopted exactly if all correct hospitals accept it.
 
-    Slots whose candidate they judge differently say nothing; nor do those whose leader stops, or
-    shows one candidate to some and another to the rest. A slot without any outcome but *absent*
-    has adopted nothing.
-
-    Returns:
-        Held, violated, or undecided where somebody correct has not decided.
+    A slot does not count if their verdicts differ, or if its leader stops or equivocates. A slot
+    decided as *absent* has adopted nothing. The status is undecided if a correct hospital has not
+    decided.
     """
     if trial.mode == "bare":
         return Status.HELD  # nobody judges anything
@@ -40,7 +37,7 @@ def judged(trial: Trial, outcome: TrialOutcome) -> Status:
 
 
 def _unanimous(trial: Trial, slot: int, correct: Sequence[str]) -> bool | None:
-    """What all correct hospitals think of a slot's one candidate; None if there is no such."""
+    """The common verdict of all correct hospitals on a slot's candidate, or None."""
     if _stops(trial, slot) or LeaderViews(trial).two(slot):
         return None
     opinions = {accepts(trial, slot, instance) for instance in correct}

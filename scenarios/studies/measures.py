@@ -11,7 +11,7 @@ from ..runtime.payload import Work
 from ..scenario.units import PPM
 
 Value = int | float | str | None
-"""What a row says of a measure: a number, a status, or null where there is none."""
+"""The value of a measure in a row: a number, a status, or null."""
 
 Row = Mapping[str, Value]
 """The measures of one replication, in the order of `MEASURES`."""
@@ -29,7 +29,7 @@ class Measure:
     kind: Literal["status", "number"]
     """Whether it is held, violated or undecided, or a number (null where there is none)."""
     fidelities: frozenset[Fidelity]
-    """Which replications say it."""
+    """The fidelities that measure it."""
     meaning: str
     """In one line."""
 
@@ -187,7 +187,7 @@ BESIDE: Final[Mapping[str, Mapping[str, str]]] = MappingProxyType(
         }
     }
 )
-"""What tables show beside a measure: of results on T, what training without a coalition gives."""
+"""The baselines that tables show next to a measure on T."""
 
 SAFETY: Final = frozenset({"agreement", "validity", "consistency", "accountability", "chain"})
 """Properties that one violation breaks, however rare: no rate is low enough."""

@@ -59,7 +59,7 @@ def measures_of_run(outcome: Outcome) -> Row:
 
 
 def _on_test(found: OnTest | None) -> Row:
-    """What is measured on T; nothing where there is none."""
+    """The measures on T; none without T."""
     if found is None:
         return dict.fromkeys(
             (
@@ -82,7 +82,7 @@ _WITHOUT = ("global", "local", "local_with_global", "pooled")
 
 
 def _spent(outcome: Outcome, stage: Work | Purpose) -> int:
-    """What all hospitals together spent on a stage: microseconds, or bytes sent."""
+    """The total of all hospitals for a stage: microseconds, or bytes sent."""
     rows = [row for row in outcome.stages if row.stage is stage]
     return sum(row.busy_us + row.sent.size_bytes for row in rows)
 

@@ -35,7 +35,7 @@ class StudyPlan:
     file: StudyFile
     """As it was read."""
     kind: str
-    """What is asked."""
+    """The kind of question."""
     families: tuple[Family, ...]
     """Its cells, in order."""
     axes: tuple[tuple[str, tuple[Label, ...]], ...]
@@ -43,7 +43,7 @@ class StudyPlan:
 
     @property
     def study(self) -> Study:
-        """What the study says."""
+        """The content of the study file."""
         return self.file.study
 
     @property
@@ -84,7 +84,7 @@ def plan(file: StudyFile) -> StudyPlan:
 
 
 def _reader(file: StudyFile) -> "Read | None":
-    """What reads data for all cells, each once; replications of agreement alone have none."""
+    """A reader that loads each data set once for all cells; None for agreement alone."""
     if file.study.fidelity == "protocol":
         return None
     from ..scenario.data import remembering  # loads numpy

@@ -12,7 +12,7 @@ from .schema import PrecisionSection, QuestionSection
 from .source import StudyFile
 
 ATTACKED: Final = SAFETY & set(measures_of("protocol"))
-"""What a portfolio of adversaries may try to violate."""
+"""The properties that a portfolio of adversaries may attack."""
 
 
 def question_of(section: QuestionSection, file: StudyFile) -> Question:

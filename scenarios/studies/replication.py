@@ -26,7 +26,7 @@ _CONSISTENT: Final = (
     Property.SINGLE_DECISION,
     Property.COMMIT_AFTER_PREPARE,
 )
-"""What no honest hospital may do by itself."""
+"""The properties that one honest hospital can violate alone."""
 
 
 def protocol_row(trial: Trial) -> Row:
@@ -105,7 +105,7 @@ def learning_row(scenario: Scenario) -> Row:
 
 
 def full_outcome(scenario: Scenario) -> "Outcome":
-    """What comes out of a run that nobody keeps.
+    """The outcome of a run in memory.
 
     Raises:
         DataError: The data cannot be read or divided.
@@ -122,11 +122,10 @@ def full_outcome(scenario: Scenario) -> "Outcome":
 
 
 def _latencies(trial: Trial, outcome: TrialOutcome) -> tuple[int | None, int | None, int | None]:
-    """How long a slot took, on average over the slots, from when it was first opened.
+    """The mean duration of a slot from its first opening; None where the event never came.
 
-    Returns:
-        Until the first correct hospital decided, until more than two thirds of all hospitals did,
-        and until the last one did that termination asks for; None where that never came.
+    The three times end when the first correct hospital has decided, when more than two thirds of
+    all hospitals have, and when the last one that termination requires has.
     """
     correct = [each for each in trial.instances if hospital_of(each) not in outcome.faulty]
     two_thirds = 2 * len(trial.hospitals) // 3

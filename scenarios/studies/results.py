@@ -25,10 +25,9 @@ CELL_SIZE_MAX = 2**30
 
 
 class StudyResults(Displayable):
-    """What one study found; a table is made when it is first asked for.
+    """The results of one study; each table is built on first use.
 
-    The tables and their columns are described in ``docs/studies.md``. Every table has a column for
-    each axis, called as the axis is.
+    ``docs/studies.md`` describes the tables. Every table has a column for each axis.
     """
 
     def __init__(self, path: Path, summary: Mapping[str, Any]) -> None:

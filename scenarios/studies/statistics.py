@@ -19,7 +19,7 @@ RateMethod = Literal["wilson", "clopper-pearson"]
 """How the interval of a rate is made."""
 
 Decision = Literal["held", "broken"]
-"""What is found at a probe: whether the property holds with more than a given rate, or less."""
+"""The result of a probe: whether the property's rate is above or below a level."""
 
 _PRIOR: Final = 0.5
 """Both parameters of the beta mixture: Jeffreys's, which is narrow at rates near 0 and 1."""
@@ -30,7 +30,7 @@ _STEPS: Final = 60
 
 @dataclass(frozen=True, slots=True)
 class Interval:
-    """Where a number lies, with the confidence asked for."""
+    """A confidence interval."""
 
     low: float
     """The least it may be."""
@@ -39,7 +39,7 @@ class Interval:
 
     @property
     def width(self) -> float:
-        """How far the two are apart."""
+        """The distance between its ends."""
         return self.high - self.low
 
 
@@ -293,7 +293,7 @@ def decide(held: int, count: int, level: float, error: float) -> Decision | None
 
 @dataclass(frozen=True, slots=True)
 class Probe:
-    """Where to look next."""
+    """The next number to try."""
 
     faulty: int
     """The number of faulty hospitals."""
@@ -310,15 +310,10 @@ class Located:
 
 
 def next_probe(known: Mapping[int, Decision], first: int, last: int) -> Probe | Located:
-    """Where to look next for a threshold between two numbers, or where it is.
+    """The next number to try between `first` and `last`, or the located threshold.
 
-    Bisection assumes that what breaks with f faulty hospitals also breaks with more, and has looked
-    at both sides of what it locates, or at the end of the range.
-
-    Args:
-        known: What was found so far, by number.
-        first: The least number.
-        last: The greatest.
+    Bisection assumes that a property that breaks with f faulty hospitals also breaks with more. It
+    has tried both sides of the threshold that it locates, or the end of the range.
 
     Raises:
         StudyError: What is known contradicts itself: held above broken.
@@ -353,7 +348,7 @@ def probes_max(first: int, last: int) -> int:
 
 
 def error_each(confidence: float, first: int, last: int) -> float:
-    """What each probe may err, so that a threshold is right with a confidence (union bound)."""
+    """The error allowed to each probe for a threshold of this confidence (union bound)."""
     return (1 - confidence) / probes_max(first, last)
 
 

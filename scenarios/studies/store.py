@@ -28,15 +28,15 @@ from .family import Cell
 from .task import replication_seed
 
 SUMMARY_FILE: Final = "study.json"
-"""What the study says of itself while it runs and afterwards."""
+"""The study's status, during and after its run."""
 STUDY_FILE: Final = "study.yaml"
 """The effective study, every default spelled out."""
 RESULTS_FILE: Final = "results.json"
-"""What came out."""
+"""The results."""
 CELLS_FOLDER: Final = "cells"
 """A file for each cell that is done."""
 PARTS_FOLDER: Final = "parts"
-"""What is done of the others."""
+"""The finished replications of unfinished cells."""
 INPUTS_FOLDER: Final = "inputs"
 """The Python files of users, as they ran."""
 LOCK_FILE: Final = "lock"
@@ -114,7 +114,7 @@ class StudyDirectory(ResultDirectory):
             self.write(f"{INPUTS_FOLDER}/{unique}", content)
 
     def summary(self) -> dict[str, Any] | None:
-        """What the study says of itself; None if it is none.
+        """The study's status; None if the folder holds no study.
 
         Raises:
             StoreError: It cannot be read.
@@ -158,9 +158,9 @@ class StudyDirectory(ResultDirectory):
         return tuple(lines)
 
     def part(self, cell: Cell, identity: str) -> dict[int, bytes]:
-        """What is there of a cell that is not done: lines by replication.
+        """The finished lines of an unfinished cell, by replication.
 
-        A part is rewritten without what was cut off, so that nothing is appended to half a line.
+        A torn last line is removed from the file, so that nothing is appended to half a line.
 
         Raises:
             StoreError: It cannot be read or rewritten.

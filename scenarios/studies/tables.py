@@ -96,7 +96,7 @@ def _thresholds(results: Mapping[str, Any]) -> Table:
 
 
 def _attacks(results: Mapping[str, Any]) -> Iterator[Part]:
-    """What was tried against safety at the largest tolerated number, and how much was new."""
+    """The attacks on safety at the largest tolerated number, and their coverage."""
     tried = [
         (each["axes"], probe)
         for each in results["thresholds"][:ROW_COUNT_MAX]

@@ -17,7 +17,7 @@ from .placement import Placement
 
 @dataclass(frozen=True, slots=True)
 class Task:
-    """What the replications of one cell depend on."""
+    """The inputs of the replications of one cell."""
 
     fidelity: Fidelity
     """Agreement alone, or everything."""
@@ -26,21 +26,22 @@ class Task:
     seed: int
     """Of the study."""
     fault: Mapping[str, Any] | None = None
-    """What each faulty hospital does, without its name."""
+    """The fault of each faulty hospital, without its name."""
     faulty: int = 0
-    """How many they are."""
+    """Their number."""
     placement: Placement = "last"
-    """Which they are."""
+    """Their placement."""
     good_ppm: int = 1_000_000
     """How likely an honest hospital accepts a good candidate, where nothing is trained."""
     poisoned_ppm: int = 0
     """How likely it accepts a poisoned one."""
     adversaries: tuple[str, ...] = ()
-    """Who attacks in turn, replication after replication, with so many faulty hospitals."""
+    """The adversaries, which take turns from replication to replication."""
     judged: bool = True
-    """Whether hospitals judge candidates, where nothing is trained; else they are told."""
+    """Whether verdicts justify the values if nothing is trained; else they are justified at once.
+    """
     chance: Chance | None = None
-    """How hospitals come to be faulty, if it is not said how many are."""
+    """The model of random faults, if their number is not fixed."""
     code: Mapping[str, bytes] = field(default_factory=dict)
     """The files of Python that users wrote for it, by path: what the study's identity is of."""
     spare_timeouts: int | None = None

@@ -70,17 +70,9 @@ def chance_theory(
     chance: Chance,
     verdicts: Verdicts = _CERTAIN,
 ) -> float | None:
-    """The exact chance that a property survives, where hospitals are faulty by chance.
+    """The exact probability that a property survives random faults; None without a theory.
 
-    Args:
-        scenario: Without the faulty hospitals.
-        of: The measure: a status.
-        fault: What each faulty hospital does, as in a file, without its name.
-        chance: How hospitals come to be faulty.
-        verdicts: How likely honest hospitals accept.
-
-    Returns:
-        None where theory says nothing.
+    `scenario` has no faulty hospitals yet. `fault` is as in a file, without a hospital's name.
 
     Raises:
         StudyError: The fault is none.
@@ -176,7 +168,7 @@ def _price(task: Task, of: str) -> float | None:
 def _rule_of_given(
     scenario: Scenario, of: str, fault: Mapping[str, object], verdicts: Verdicts
 ) -> _Rule | None:
-    """What breaks a property, if a split cannot choose its own hospitals."""
+    """The rule that breaks a property if a split cannot choose its own hospitals."""
     if not _is_plain(scenario):
         return None
     quorums, parsed = quorums_of(scenario), _parsed(fault, scenario)
@@ -250,7 +242,7 @@ def _agreement(quorums: Quorums, fault: Fault | None) -> _Rate | None:
 def _rule(
     scenario: Scenario, of: str, quorums: Quorums, fault: Fault, verdicts: Verdicts
 ) -> _Rule | None:
-    """What a property asks of the faulty hospitals and of the others."""
+    """The rule by which faulty hospitals break a property."""
     wanted = _wanted(scenario, verdicts)
     if wanted is None:
         return None  # honest hospitals judge by chance
@@ -274,7 +266,7 @@ def _survives(rule: _Rule, quorums: Quorums, faulty: frozenset[NodeId]) -> bool 
 
 
 def _wanted(scenario: Scenario, verdicts: Verdicts) -> frozenset[bool] | None:
-    """What all honest hospitals think of the candidates; None if they may differ."""
+    """The common verdict of all honest hospitals; None if they may differ."""
     found: set[bool] = set()
     leaders = sorted(scenario.hospitals, key=natural)
     for slot in range(1, scenario.rounds + 1):

@@ -153,7 +153,7 @@ def _targets(timeline: Timeline) -> tuple[Sequence[Samples], Samples]:
 
 
 def _never_seen(timeline: Timeline) -> Timeline:
-    """The same timeline if everybody who withdraws had done so before round 1."""
+    """The same timeline, had all withdrawals happened before round 1."""
 
     def early(records: RecordSet) -> RecordSet:
         return replace(records, withdrawn_from=np.where(records.withdrawn_from < NEVER, 1, NEVER))

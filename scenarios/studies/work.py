@@ -23,7 +23,6 @@ class Batch:
     first: int
     """The first replication."""
     count: int
-    """How many there are."""
 
 
 class Job:
@@ -38,7 +37,7 @@ class Job:
         self.hits = 0
         """In how many replications, of those looked at, the measure is what is counted."""
         self.count = 0
-        """How many were looked at."""
+        """The number of replications examined."""
         self.done = False
         """Whether they are enough."""
         self._size = size
@@ -107,7 +106,7 @@ class Source(Protocol):
 
 @dataclass(slots=True)
 class Plain:
-    """One cell, whatever comes out."""
+    """One cell with a fixed number of replications."""
 
     family: Family
     """Of which it is."""
@@ -131,7 +130,7 @@ class Search:
     family: Family
     """Of which cells."""
     known: dict[int, Decision] = field(default_factory=dict)
-    """What was decided, by the place of the number of faulty hospitals in its list."""
+    """The decisions so far, by the index of the number of faulty hospitals."""
     undecided: bool = False
     """Whether some number could not be decided with all replications."""
 
@@ -159,7 +158,7 @@ class SafetyThresholdSearch:
     family: Family
     """Of which cells."""
     known: dict[int, Decision] = field(default_factory=dict)
-    """What was decided, by the place of the number of faulty hospitals in its list."""
+    """The decisions so far, by the index of the number of faulty hospitals."""
 
     def next(self) -> Cell | None:
         """The next cell to be done; None once there was a violation, or with the last number."""

@@ -36,7 +36,7 @@ _KEPT_MAX: Final = 50_000
 
 @dataclass(slots=True)
 class Coverage:
-    """What a guided search has tried."""
+    """The coverage of a guided search."""
 
     runs: int = 0
     distinct: int = 0

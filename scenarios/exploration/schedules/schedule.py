@@ -22,7 +22,7 @@ REJECTS: Final = "n"
 
 
 class Action(StrEnum):
-    """What the attacker does to an honest hospital."""
+    """An action of the attacker on an honest hospital."""
 
     HEAR = "h"
     """Deliver a message of an honest hospital."""
@@ -69,7 +69,7 @@ _NUMBERS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Setup:
-    """How a slot begins."""
+    """The initial conditions of a slot."""
 
     leader: int
     """The hospital that leads."""
@@ -87,7 +87,6 @@ class Schedule:
     """Everything that determines a run."""
 
     setup: Setup
-    """How it begins."""
     moves: tuple[Move, ...] = ()
     """The attacker's moves, in order."""
     heals: bool = False

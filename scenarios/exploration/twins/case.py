@@ -22,11 +22,11 @@ from dataclasses import dataclass, replace
 from ..system import VALUES, ExplorationError
 
 CUTS_MAX = 16
-"""How often the network may be cut anew at most."""
+"""The limit on successive partitions."""
 SPAN_MAX = 99
 """The most rounds that a cut lasts."""
 VARIANTS = 8
-"""How many ways of changing one message are told apart."""
+"""The number of distinct mutations of one message."""
 
 Cut = tuple[int, ...]
 """The side of each instance, 0 or 1; () if the network is whole."""
@@ -56,10 +56,10 @@ class Mutation:
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """Who lies, who leads, who may decide what, and who is cut off when."""
+    """The twins, the leader, the justified values and the partitions of one run."""
 
     leader: int | None
-    """The hospital that leads, from 0; None where nobody does."""
+    """The index of the leader; None for a protocol without one."""
     twins: tuple[int, ...]
     """The hospitals that run twice, ascending, from 0."""
     values: tuple[int, ...]
@@ -159,7 +159,7 @@ def _mutation(text: str | None) -> Mutation | None:
 
 
 def _relations(case: Case, count: int, *, led: bool) -> list[tuple[str, str]]:
-    """What does not fit together: what was expected and what was found."""
+    """The expected and the found value of each inconsistent field."""
     broken: list[tuple[str, str]] = []
     instances = count + len(case.twins)
     if led != (case.leader is not None) or (case.leader or 0) >= count:

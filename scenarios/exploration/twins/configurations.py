@@ -13,20 +13,20 @@ from .instance import Inputs, State, Step
 ROUNDS_PLAYED_MAX = 200
 """Rounds after which a case that goes on is left undecided."""
 Mail = tuple[tuple[int, Inputs], ...]
-"""What waits for an instance: who sent it, and what; in the order in which it was said."""
+"""The pending messages of an instance with their senders, in order of sending."""
 
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """How time passes."""
+    """The timing of rounds."""
 
     patience: int = 4
     """How many rounds the protocol's first timeout lasts."""
     loses: bool = False
     """Whether messages across a cut are lost; they wait otherwise."""
     free: bool = False
-    """Whether everybody may decide every value of the case from the beginning, its own first; only
-    in a whole network otherwise."""
+    """Whether all values of the case are justified everywhere from the start, the own one first;
+    otherwise only once the network has healed."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -36,35 +36,35 @@ class Roster:
     begin: Begin
     """How the slot opens."""
     names: tuple[str, ...]
-    """What they are called: the hospitals, then the twins."""
+    """Their names: the hospitals, then the twins."""
     hospitals: tuple[NodeId, ...]
-    """Whose they are."""
+    """Their hospitals."""
     honest: tuple[int, ...]
     """Those whose hospital runs once."""
     peers: tuple[tuple[int, ...], ...]
-    """Whom each sends to: all instances of other hospitals."""
+    """The peers of each: all instances of other hospitals."""
 
 
 @dataclass(slots=True, eq=False)
 class Configuration:
-    """Where a case stands after a round. Of equal configurations there is only one."""
+    """The state of a case after a round. Equal configurations are one object."""
 
     roster: Roster
     """The instances."""
     states: tuple[State, ...]
-    """Where each of them stands."""
+    """The state of each instance."""
     mail: tuple[Mail, ...]
-    """What waits for each."""
+    """The pending messages of each."""
     now_us: int
     """The time of the round."""
     round_number: int
     """Its number; 0 is the opening."""
     violation: Violation | None
-    """What went wrong, if anything did."""
+    """The violation, if there is one."""
     next: dict[Hashable, "Configuration"] = field(default_factory=dict)
-    """What follows, by what is special about the next round."""
+    """The next configuration, by the faults of the next round."""
     end: "Configuration | None" = None
-    """Where it leads if nobody is cut off any more."""
+    """The final configuration without further partitions."""
 
     @property
     def undecided(self) -> tuple[int, ...]:
@@ -82,14 +82,14 @@ class Configuration:
 
 @dataclass(frozen=True, slots=True)
 class RoundFaults:
-    """What tells a round from one in which the network is whole and everybody honest."""
+    """The faults of one round."""
 
     cut: Cut = ()
-    """Who is cut off."""
+    """The instances that are cut off."""
     mutation: Mutation | None = None
-    """What said in this round is changed."""
+    """The mutation of a statement of this round."""
     spread: tuple[tuple[Justified, ...], ...] = ()
-    """What each instance may decide from this round on, where that changes."""
+    """The values justified at each instance from this round on, if they change."""
 
 
 PLAIN = RoundFaults()
@@ -98,13 +98,12 @@ PLAIN = RoundFaults()
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """What happened in a round, for whoever watches."""
+    """The events of a round, for a trace."""
 
     faults: RoundFaults
-    """What was special about it."""
     arrived: tuple[tuple[Inputs, ...], ...]
-    """What each instance took in."""
+    """The inputs of each instance."""
     steps: tuple[Step | None, ...]
-    """What each did; None if nothing happened to it."""
+    """The step of each; None if it had no input."""
     after: Configuration
-    """Where it ended."""
+    """The configuration after it."""

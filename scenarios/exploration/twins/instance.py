@@ -51,7 +51,7 @@ _RINGS_MAX = 1000
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Inputs:
-    """What a receiver gives its node at once; of equal ones there is only one."""
+    """The inputs that a receiver gives its node at once; equal ones are one object."""
 
     events: tuple[Input, ...]
     """In order."""
@@ -65,9 +65,8 @@ class Outgoing:
     """A statement that was sent, with those of others that are to be taken in first."""
 
     node: NodeId
-    """Who signed it."""
+    """The signer."""
     statement: Statement
-    """What is said."""
     supporting: tuple[Signed, ...] = ()
     """See `Broadcast`."""
     slot: ClassVar[None] = None
@@ -77,28 +76,28 @@ class Outgoing:
 
 @dataclass(frozen=True, slots=True)
 class InstanceSnapshot:
-    """Where an instance stands between two rounds."""
+    """The state of an instance between two rounds."""
 
     hospital: NodeId
-    """Whose instance it is."""
+    """Its hospital."""
     slot: int
     """The open slot."""
     node: Hashable
     """Its node."""
     timers: tuple[Due, ...]
-    """When which timer runs out, in order."""
+    """Its timers, in order of expiry."""
     decided: Digest | None
-    """What it decided first."""
+    """Its first decision."""
     signed: tuple[Statement, ...]
     """Everything it signed, in order."""
     accused: frozenset[NodeId]
-    """Whom it caught with two contradicting statements."""
+    """The hospitals that it caught equivocating."""
     broken: str | None
-    """Which rule this instance broke, whatever the others did."""
+    """The rule that this instance broke by itself."""
 
 
 class AssignedValues(MemoryPayload):
-    """What an instance agrees about: values that it is told. A `runtime.payload.Payload`."""
+    """A `runtime.payload.Payload` whose justified values are assigned from outside."""
 
     def __init__(self, hospital: NodeId, opening: Opening) -> None:
         self.slot = opening.slot
@@ -144,15 +143,15 @@ class AssignedValues(MemoryPayload):
             self.signed.append(statement)
 
     def said(self) -> Sequence[Statement]:
-        """Nothing: nobody crashes."""
+        """Nothing: no instance crashes."""
         return ()
 
     def wrap(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Outgoing:
-        """What is sent."""
+        """The message for a statement."""
         return Outgoing(self._hospital, statement, tuple(supporting))
 
     def lie(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Outgoing:
-        """What a liar sends: lies are made between two rounds."""
+        """The message for a lie; lies are made between two rounds."""
         return self.wrap(statement, supporting, again=again)
 
     def values(self) -> Sequence[Digest]:
@@ -177,7 +176,7 @@ class AssignedValues(MemoryPayload):
 
 
 class StoppedClock:
-    """Time that stands still; a round looks for itself which timers are due."""
+    """A clock without events; each round checks for itself which timers are due."""
 
     now_us = 0
 
@@ -221,7 +220,7 @@ class Outbox:
         return {}
 
     def worst_loss(self) -> float:
-        """Nothing is lost by chance."""
+        """No message is lost at random."""
         return 0.0
 
     def total(self) -> Traffic:
@@ -278,7 +277,7 @@ class Instance:
         return tuple(rung)
 
     def taken(self) -> tuple[InstanceSnapshot, tuple[Outgoing, ...]]:
-        """Where the instance stands now, and what it has said since this was asked last."""
+        """The instance's state, and its statements since the last call."""
         payload = self._payload
         sent, self._kept.sent = tuple(self._kept.sent), []
         snapshot = InstanceSnapshot(
@@ -307,26 +306,26 @@ NEVER = 2**63
 
 @dataclass(slots=True, eq=False)
 class State:
-    """Where an instance stands. Of equal states there is only one."""
+    """The state of an instance. Equal states are one object."""
 
     snapshot: InstanceSnapshot
     """All that its later steps depend on."""
     steps: dict[tuple[int, tuple[Inputs, ...]], "Step"] = field(default_factory=dict)
-    """What follows, by time and what is given."""
+    """The next step, by time and inputs."""
 
     @property
     def hospital(self) -> NodeId:
-        """Whose instance it is."""
+        """Its hospital."""
         return self.snapshot.hospital
 
     @property
     def timers(self) -> tuple[Due, ...]:
-        """When which timer runs out, in order."""
+        """Its timers, in order of expiry."""
         return self.snapshot.timers
 
     @property
     def decided(self) -> Digest | None:
-        """What it decided first."""
+        """Its first decision."""
         return self.snapshot.decided
 
     @property
@@ -336,28 +335,28 @@ class State:
 
     @property
     def accused(self) -> frozenset[NodeId]:
-        """Whom it caught with two contradicting statements."""
+        """The hospitals that it caught equivocating."""
         return self.snapshot.accused
 
     @property
     def broken(self) -> str | None:
-        """Which rule this instance broke, whatever the others did."""
+        """The rule that this instance broke by itself."""
         return self.snapshot.broken
 
     @property
     def due_us(self) -> int:
-        """When the next timer runs out."""
+        """The expiry of its next timer."""
         return self.snapshot.timers[0][0] if self.snapshot.timers else NEVER
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Step:
-    """What an instance did in a round."""
+    """The step of an instance in a round."""
 
     state: State
-    """Where it stands now."""
+    """Its new state."""
     sent: tuple[Outgoing, ...]
-    """What it sends to all others."""
+    """Its broadcasts."""
     rung: tuple[str, ...]
     """The timers that ran out."""
 

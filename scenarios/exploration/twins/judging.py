@@ -61,7 +61,7 @@ class Judges:
 
 
 class _JustifiedValues:
-    """In the place of an agreement: remembers what it is told."""
+    """A stand-in for an agreement, which records the justified values."""
 
     def __init__(self) -> None:
         self.values: list[Digest] = []

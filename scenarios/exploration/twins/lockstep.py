@@ -81,7 +81,7 @@ class Lockstep:
         return self._ended(configuration, watch)
 
     def _spread(self, case: Case, roster: Roster) -> tuple[tuple[Justified, ...], ...]:
-        """What each instance may decide once it hears the proposals that any honest one heard."""
+        """The values justified at each instance once it has all proposals of honest ones."""
         values = {case.values[each] for each in roster.honest}
         found = (
             self._may_decide(hospital, value, values)
@@ -92,7 +92,7 @@ class Lockstep:
 
     @property
     def free(self) -> bool:
-        """Whether everybody may decide every value of a case."""
+        """Whether all values of a case are justified everywhere."""
         return self._pace.free
 
     def _forget(self) -> None:
@@ -147,7 +147,7 @@ class Lockstep:
     def _may_decide(
         self, hospital: NodeId, value: int, others: Iterable[int]
     ) -> tuple[Digest, ...]:
-        """What an instance may decide that heard of one value first, and of others then."""
+        """The values justified at an instance that heard of one value first, then of others."""
         heard = (value, *sorted(set(others) - {value}))
         return self._judges.may_decide(hospital, tuple(self.values[each] for each in heard))
 
@@ -176,7 +176,7 @@ class Lockstep:
         return found
 
     def _ended(self, configuration: Configuration, watch: Watch | None) -> Configuration:
-        """Where whole rounds lead; every configuration on the way remembers it."""
+        """The end of a run without partitions; every configuration on the way caches it."""
         way: list[Configuration] = []
         while not configuration.over:
             if configuration.end is not None and watch is None:
@@ -191,7 +191,7 @@ class Lockstep:
     def _sorted_mail(
         self, configuration: Configuration, faults: RoundFaults
     ) -> tuple[tuple[tuple[Inputs, ...], ...], list[list[tuple[int, Inputs]]]]:
-        """What each instance is given in a round, and what keeps waiting for it."""
+        """Each instance's inputs in a round, and the messages that stay pending."""
         cut = faults.cut
         if not cut:
             first = [(self._states.parcel(each),) for each in faults.spread]
@@ -209,7 +209,7 @@ class Lockstep:
         return tuple(passed), kept
 
     def _time_after(self, configuration: Configuration, given: Sequence[tuple[Inputs, ...]]) -> int:
-        """When the next round is: soon if anything arrives, else when the next timer is due."""
+        """The time of the next round: soon if a message arrives, else that of the next timer."""
         soon = configuration.now_us + self._round_us
         if any(given):
             return soon
@@ -223,7 +223,7 @@ class Lockstep:
         faults: RoundFaults,
         mail: list[list[tuple[int, Inputs]]],
     ) -> None:
-        """Put what was said into the mail of everybody else."""
+        """Add statements to the pending messages of all other instances."""
         mutation = faults.mutation
         for sender, step in enumerate(steps):
             if step is None or not step.sent:
@@ -264,13 +264,9 @@ def _said_in(case: Case, number: int) -> Mutation | None:
 def _changed(
     sent: Sequence[Outgoing], number: int, mutation: Mutation, values: Sequence[Digest]
 ) -> Outgoing:
-    """What is sent in the place of one of the statements that an instance sends in a round.
+    """The statement sent instead of the one at index `number` of an instance's round.
 
-    Args:
-        sent: Everything that it sends in that round.
-        number: Which of them it is, from 0.
-        mutation: Says which of them is changed, and how.
-        values: The values that may replace each other.
+    `mutation` says which statement is changed, and how. `values` may replace each other.
     """
     said = sent[number]
     if mutation.variant % len(sent) != number:

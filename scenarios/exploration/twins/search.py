@@ -24,29 +24,28 @@ FAIR_BATCH = 32
 """The same under a limit of time, which is looked at between batches only: what a limit cut off of
 a sorted batch would be no fair draw."""
 _SHOWN_EVERY = 64
-"""Cases after which somebody who watches is told."""
+"""The number of cases between two progress reports."""
 
 
 @dataclass(frozen=True, slots=True)
 class CaseCount:
-    """How much was explored."""
+    """The counts of an exploration."""
 
     size: int
     """Cases in the space."""
     explored: int = 0
     """Cases that were played."""
     undecided: int = 0
-    """Of these, cases in which somebody honest did not decide."""
+    """Of these, cases in which an honest hospital did not decide."""
     seconds: float = 0.0
     """Processor time that it took."""
 
 
 @dataclass(frozen=True, slots=True)
 class TwinsResult:
-    """What came out of an exploration."""
+    """The result of an exploration."""
 
     coverage: CaseCount
-    """How much was explored."""
     found: Found[Case] | None
     """The first violation."""
 
@@ -54,14 +53,7 @@ class TwinsResult:
 def violation_in(
     configuration: Configuration, case: Case, lockstep: Lockstep, *, live: bool
 ) -> Violation | None:
-    """What went wrong in a case that was played.
-
-    Args:
-        configuration: Its last configuration.
-        case: The case.
-        lockstep: What played it.
-        live: Whether it is a violation that somebody honest did not decide.
-    """
+    """The violation in a played case; with `live`, an undecided honest hospital is one."""
     if configuration.violation is not None:
         return configuration.violation
     roster = configuration.roster
@@ -85,13 +77,8 @@ def search(
 ) -> TwinsResult:
     """Play the cases of a space until one shows a violation, or a limit is reached.
 
-    Args:
-        lockstep: Plays them.
-        space: Holds them.
-        limit: When to stop.
-        live: Whether it is a violation that somebody honest did not decide.
-        stop: Asked between two cases.
-        show: Told now and then how far it got.
+    With `live`, an undecided honest hospital is a violation. `stop` is asked between two cases, and
+    `show` receives the progress.
 
     Raises:
         OwnCodeError: A user's protocol went wrong; with the smallest case in which it does.
@@ -168,7 +155,7 @@ def _neighbours(case: Case) -> tuple[object, ...]:
 
 
 def _drawn(size: int, seed: int, count: int | None) -> Iterator[int]:
-    """Numbers below ``size``, each once: all are equally likely, and a seed draws them alike."""
+    """A uniformly random order of the numbers below ``size``, determined by the seed."""
     wanted = size if count is None else min(count, size)
     drawn: set[int] = set()
     turn = 0
@@ -182,7 +169,7 @@ def _drawn(size: int, seed: int, count: int | None) -> Iterator[int]:
 
 
 def decision_rounds(lockstep: Lockstep) -> int:
-    """How many rounds a decision takes if nothing goes wrong: as long a cut lasts by default."""
+    """The rounds of a decision without faults: the default length of a partition."""
     system = lockstep.system
     values = (0,) * len(system.hospitals)
     rounds = lockstep.play(Case(0 if system.led else None, (), values)).round_number

@@ -21,15 +21,15 @@ from ..system import VALUES, ExplorationError, System, interchangeable
 from .case import CUTS_MAX, SPAN_MAX, VARIANTS, Case, Mutation, canonical
 
 _PRIMARIES = 3
-"""Views of PBFT whose primaries are told apart; later ones are hardly ever reached."""
+"""The number of PBFT views whose primaries are distinguished; later ones are rarely reached."""
 
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """How much is explored."""
+    """The bounds of an exploration."""
 
     cuts: int
-    """How often the network may be cut anew."""
+    """The number of successive partitions."""
     faulty: int
     """How many hospitals may be twinned at most."""
     span: int = 1
@@ -50,13 +50,13 @@ class Bounds:
 
     @property
     def rounds(self) -> int:
-        """In how many rounds somebody may be cut off."""
+        """The number of rounds with a partition."""
         return (self.cuts - 1) * self.span + self.rounds_of_last if self.cuts else 0
 
 
 @dataclass(frozen=True, slots=True)
 class _Group:
-    """Hospitals that nobody can tell apart."""
+    """Interchangeable hospitals."""
 
     members: tuple[int, ...]
     """The hospitals."""
@@ -70,7 +70,7 @@ class _Group:
 
 @dataclass(frozen=True, slots=True)
 class _Setting:
-    """Who leads and who is twinned; what is left is a choice of columns."""
+    """A choice of leader and twins; the columns remain to be chosen."""
 
     leader: int | None
     """The hospital that leads."""

@@ -81,7 +81,7 @@ def _round(played: Round, before: Configuration, name: Namer) -> list[str]:
 
 
 def _happened(played: Round, before: Configuration | None, name: Namer) -> list[str]:
-    """What the instances did in a round, those who did the same on one line."""
+    """The steps of the instances in a round, equal ones on one line."""
     acts: dict[str, list[str]] = {}
     names = played.after.roster.names
     for index, step in enumerate(played.steps):

@@ -17,8 +17,8 @@ from .formula import AtLeast, blocking, fewest, overlap, satisfies, satisfying_c
 from .search import SUBSETS_MAX, Subsets, least_overlap
 
 Power: TypeAlias = Literal["halt", "outvote", "split"]
-"""What faulty hospitals may achieve: the others contain no quorum, they contain one themselves, or
-two quorums share no honest hospital."""
+"""The power of faulty hospitals: the others contain no quorum, they contain one themselves, or two
+quorums share no honest hospital."""
 
 _SHARES: Final = {"majority": "1/2", "two-thirds": "2/3"}
 

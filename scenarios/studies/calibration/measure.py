@@ -43,7 +43,7 @@ CONFIDENCE: Final = 0.95
 
 
 GOOD = "good"
-"""What a candidate is called that nobody poisoned."""
+"""The name of a candidate that is not poisoned."""
 
 Counts = Mapping[str, tuple[int, int]]
 """By what was done to a candidate: verdicts that accept, and verdicts."""
@@ -161,7 +161,7 @@ def tally(scenario: Scenario, outcome: Outcome) -> Counts:
 
 
 def _named(poisons: Iterable[Poison], authors: Iterable[str], slot: int) -> str:
-    """What was done to a candidate: the attacks on its updates."""
+    """The name of a candidate: the attacks on its updates."""
     attacks = {
         _attack(fault)
         for fault in poisons

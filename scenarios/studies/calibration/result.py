@@ -21,7 +21,7 @@ _REMEDY: Final = "write it with `tclearn calibrate SCENARIO --out FILE`"
 
 @dataclass(frozen=True, slots=True)
 class AcceptanceRate:
-    """How likely an honest hospital accepts a kind of candidate."""
+    """The probability that an honest hospital accepts a kind of candidate."""
 
     accepted: int
     """Verdicts that accept."""
@@ -39,7 +39,7 @@ class AcceptanceRate:
 
 @dataclass(frozen=True, slots=True)
 class Calibration:
-    """What was measured of a scenario."""
+    """The measured acceptance rates of a scenario."""
 
     scenario: str
     """Its name."""
@@ -52,15 +52,15 @@ class Calibration:
     environment: Mapping[str, str]
     """The versions that can change a verdict."""
     good: AcceptanceRate
-    """Of candidates that nobody poisoned."""
+    """For candidates that are not poisoned."""
     poisoned: AcceptanceRate | None
-    """Of all poisoned ones; None where nobody poisons."""
+    """For all poisoned ones; None without a poisoner."""
     attacks: Mapping[str, AcceptanceRate]
     """Of poisoned ones by what was done to them."""
 
     @property
     def verdicts(self) -> Verdicts:
-        """What a trial takes of it; what was not measured is taken to be refused."""
+        """The rates for a trial; an unmeasured kind of candidate counts as rejected."""
         poisoned_ppm = 0 if self.poisoned is None else self.poisoned.rate_ppm
         return Verdicts(self.good.rate_ppm, poisoned_ppm)
 

@@ -20,15 +20,15 @@ from ...exploration.system import interchangeable
 from ...scenario.faults import twin_of
 
 PLACEMENTS_MAX = 4096
-"""The most ways of choosing liars that are told apart."""
+"""The limit on distinct placements of liars."""
 
 _LEADERS = 3
-"""Leaders that are told apart; later ones are hardly ever reached."""
+"""The number of leaders that are distinguished; later ones are rarely reached."""
 
 
 @dataclass(frozen=True)
 class AttackContext:
-    """What an adversary is given."""
+    """The inputs of an adversary."""
 
     trial: Trial
     """Without liars."""
@@ -37,7 +37,7 @@ class AttackContext:
 
     @property
     def sets(self) -> QuorumSets:
-        """Whom each hospital trusts."""
+        """The quorum set of each hospital."""
         return self.trial.quorum_sets
 
     @property
@@ -47,7 +47,7 @@ class AttackContext:
 
     @cached_property
     def phases(self) -> tuple[str, ...]:
-        """What hospitals say, by the names of the kinds."""
+        """The names of the protocol's kinds of statement."""
         return phases_of(self.trial)
 
     @cached_property
@@ -66,12 +66,7 @@ class AttackContext:
         return tuple(tuple(members) for members in found.values())
 
     def liars(self, turn: int, chance: np.random.Generator) -> tuple[NodeId, ...]:
-        """Choose the liars of a turn: one way of placing them after the other.
-
-        Args:
-            turn: Which.
-            chance: Picks among those who are alike.
-        """
+        """Choose the liars of a turn: each placement in rotation, at random within a class."""
         way = self.placements[turn % len(self.placements)]
         chosen = [
             members[int(index)]

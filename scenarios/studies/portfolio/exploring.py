@@ -62,7 +62,7 @@ class TwinsAdversary:
         return {**search_row(violation), "case": str(case)}
 
     def arguments(self, turn: int, seed: int) -> tuple[str, ...]:
-        """What `tclearn explore SCENARIO` is told to play the same case."""
+        """The arguments with which `tclearn explore SCENARIO` plays the same case."""
         lockstep, case = self._drawn(turn, seed)
         return (*(["--free"] if lockstep.free else []), "--case", str(case))
 
