@@ -97,7 +97,8 @@ def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
         least = 1e-6 * float(distances.median()) + 1e-30
         weights = 1 / distances.clamp(min=least)
         weights /= weights.sum()
-    return torch.cat([weights @ each.double() for each in updates.split(_BLOCK_COLUMNS, 1)]).float()
+    blocks = torch.split(updates, _BLOCK_COLUMNS, 1)
+    return torch.cat([weights @ each.double() for each in blocks]).float()
 
 
 def centred_clipping(
@@ -157,7 +158,7 @@ def squared_distances(updates: torch.Tensor) -> torch.Tensor:
 def _centred_products(updates: torch.Tensor) -> torch.Tensor:
     """Return the Gram matrix float64[n, n] of the centred rows, by blocks that fit the cache."""
     products = torch.zeros(len(updates), len(updates), dtype=torch.float64)
-    for block in updates.split(_BLOCK_COLUMNS, 1):
+    for block in torch.split(updates, _BLOCK_COLUMNS, 1):
         centred = (block - block.mean(0)).double()
         products.addmm_(centred, centred.T)
     return products
