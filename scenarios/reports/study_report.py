@@ -147,11 +147,11 @@ def _thresholds(results: Mapping[str, Any]) -> Part:
             *(value_words(each["axes"].get(name)) for name in names),
             Span(or_dash(each["located"]), number=True),
             Span(_share(each.get("located_fraction")), number=True),
-            threshold_words(each["interval"]),
+            threshold_words(each["interval"], provisional=bool(each.get("provisional"))),
             Span(or_dash(each["theory"]), number=True),
             _agreement(each["agrees"]),
             Span(str(each["replications"]), number=True),
-            str(each.get("note", "")),
+            str(each.get("provisional") or each.get("note", "")),
         )
         for each in results["thresholds"]
     )

@@ -288,8 +288,7 @@ def _cell(result: Results) -> str:
 def _located(threshold: Results) -> str:
     if not threshold["decided"]:
         return str(threshold["note"])
-    words = threshold_words(threshold["interval"])
-    return words.replace("holds", "no failure yet") if threshold.get("provisional") else words
+    return threshold_words(threshold["interval"], provisional=bool(threshold.get("provisional")))
 
 
 def _scaled(bound: Bound | None, of: str) -> float:

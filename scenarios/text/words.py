@@ -70,9 +70,10 @@ def first_of(names: Sequence[str], count: int) -> str:
     return ", ".join(names[:count]) + more
 
 
-def threshold_words(interval: Sequence[int | None]) -> str:
+def threshold_words(interval: Sequence[int | None], *, provisional: bool = False) -> str:
     """Describe a threshold by the last tolerated and the first fatal number of faults."""
     held, broken = interval
     if broken is None:
         return "never broken"
-    return f"broken with {broken}" if held is None else f"holds with {held}, broken with {broken}"
+    holds = "no failure yet" if provisional else "holds"
+    return f"broken with {broken}" if held is None else f"{holds} with {held}, broken with {broken}"
