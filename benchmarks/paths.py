@@ -90,7 +90,7 @@ def followed() -> Paths:
     paths = Paths()
     with (
         TemporaryDirectory() as folder,
-        patch.multiple(clock, heappush=paths.push, heappop=paths.pop),
+        patch.multiple(clock, heappush=paths.push, heappop=paths.pop, WINDOW_US=sys.maxsize),
         patch("simpy.core.heappush", paths.push),
     ):
         sys.setprofile(paths.profile)

@@ -29,8 +29,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..runtime.network import uniform
 from ..runtime.network.cuts import Disturbances
-from ..runtime.network.delays import draw, sampled
-from ..scenario.network import Normal
+from ..runtime.network.delays import draw, drawn_singly, sampled
 from .checker import Checker
 from .flat_coalition import KEPT_MAX, FlatCoalition, Numbers, flat_coalition
 from .outcome import Decision, SlotLatency, TrialOutcome
@@ -207,8 +206,7 @@ class _Run:
             if not blocks[number]:
                 continue
             generator, end = uniform.lane_stream(trial.seed, name), block * blocks[number]
-            # Only a normal delay depends on the block: a negative one is drawn again at its end.
-            step = block if isinstance(latency, Normal) else end
+            step = end if drawn_singly(latency) else block
             for start in range(0, end, step):
                 drawn[number, start : start + step] = draw(latency, generator, step)
         return uniform.whole_us(drawn)

@@ -291,14 +291,14 @@ def _run(clock: Clock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped
     signal: int | None = None
     done = stalled = False
 
-    def interrupted() -> bool:
+    def interrupted(next_us: int) -> bool:
         nonlocal limit_us, signal, done, stalled
         signal = stopped()
         if not monitor.waiting and not done:
             done = True
             limit_us = min(limit_us, clock.now_us + scenario.protocol.proposal_timeout_us)
-        stalled = not done and monitor.stall.is_stalled()
-        return signal is not None or stalled or clock.peek() > limit_us
+        stalled = not done and monitor.stall.is_stalled(next_us)
+        return signal is not None or stalled or next_us > limit_us
 
     clock.play(interrupted)
     if signal is not None:

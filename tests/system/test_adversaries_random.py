@@ -59,7 +59,7 @@ def test_no_honest_hospital_is_wronged_in_a_random_run(
         check_blame(found, Scenario.model_validate({"scenario": "x", **keys}))
         if found.verdicts["termination"] != "held":
             with monkeypatch.context() as patient:
-                patient.setattr(StallDetector, "is_stalled", lambda _: False)
+                patient.setattr(StallDetector, "is_stalled", lambda *_: False)
                 further = run(tmp_path / f"{seed}-further", **keys)
             assert further.types == found.types, f"seed {seed} had not stalled"
 

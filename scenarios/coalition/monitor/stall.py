@@ -37,9 +37,9 @@ class StallDetector:
         self._quiet_count = 0
         self._turn_us = max(self._settled_us, self._clock.now_us + REST_US)
 
-    def is_stalled(self) -> bool:
-        """Whether only retransmissions remain; to be asked before each event."""
-        if self._clock.peek() <= self._turn_us:
+    def is_stalled(self, next_us: int) -> bool:
+        """Whether only retransmissions remain; to be asked before each event, with its time."""
+        if next_us <= self._turn_us:
             return False
         self._quiet_count += 1
         self._turn_us = self._clock.horizon_us

@@ -96,6 +96,11 @@ def draw(
             return delays[generator.integers(0, len(delays), count)]
 
 
+def drawn_singly(latency: LinkLatency) -> bool:
+    """Whether the delays of a stream are the same, however many are drawn at once."""
+    return not isinstance(latency, Normal)  # negative delays are drawn again after each block
+
+
 def _truncated_normal(
     mean: float, deviation: float, generator: np.random.Generator, count: int
 ) -> npt.NDArray[np.float64]:

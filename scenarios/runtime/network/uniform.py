@@ -9,9 +9,12 @@ With constant latencies the two give the same runs, event by event; with others,
 distribution (`tests/system/test_runtime_uniform_network.py`).
 """
 
+from bisect import bisect_right
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import compress
+from math import inf
 from typing import Any
 
 import numpy as np
@@ -24,14 +27,16 @@ from ...scenario.streams import stream
 from ...scenario.units import PPM
 from ..clock import Clock, Target
 from .channel import Traffic
-from .cuts import Cut, Disturbances, cuts_between, release_us
-from .delays import LinkLatency, draw, sampled
+from .cuts import Disturbances, cuts_between, release_us
+from .delays import LinkLatency, draw, drawn_singly, sampled
 
-_Cuts = tuple[tuple[Cut, ...], tuple[Cut, ...]]
-"""When messages between two instances are held, and when they are dropped."""
+_AT_ONCE, _NEVER = -1, 0
+"""In place of the time at which a partition releases a message: it passes, or is dropped."""
 
 _BLOCK = 64
 """The least number of delays drawn at once."""
+_BLOCKS_AHEAD = 4
+"""Blocks that are drawn together, if that gives the same delays."""
 
 
 def serves(section: NetworkSection, disturbances: Disturbances) -> bool:
@@ -74,6 +79,7 @@ class UniformNetwork:
         """Start without instances; `serves` must hold for the section."""
         self._clock = clock
         self._latency = sampled(section.latency)
+        self._blocks = _BLOCKS_AHEAD if drawn_singly(self._latency) else 1
         self._loss = section.loss_ppm / PPM
         self._partitions = tuple(partitions)
         self._seed = seed
@@ -81,7 +87,10 @@ class UniformNetwork:
         self._lanes: dict[str, _Lane] = {}
         self._side_of: dict[str, str] = {}
         self._sides: dict[tuple[int, ...], str] = {}
-        self._cuts: dict[tuple[str, str], _Cuts] = {}
+        changes = {at for each in partitions for at in (each.start_us, each.heal_us) if at}
+        self._changes_us = (*sorted(changes), inf)
+        self._releases: dict[tuple[str, float], dict[str, int]] = {}
+        self._groups: list[tuple[str, _Group]] = []
 
     def connect(self, instance: str, receive: Target) -> None:
         """Let an instance (a hospital, or its twin) send and receive."""
@@ -94,6 +103,7 @@ class UniformNetwork:
         )
         # A side has the instances that no partition tells apart, and is named after the first.
         self._side_of[instance] = self._sides.setdefault(groups, instance)
+        self._releases.clear()
 
     def send(
         self, sender: str, receiver: str, message: Any, size_bytes: int, slot: int | None = None
@@ -112,25 +122,33 @@ class UniformNetwork:
         """Send a message to each receiver in turn."""
         lane = self._lanes.get(sender)
         if lane is None:
-            lane = self._lanes[sender] = _Lane(self._latency, self._seed, sender)
+            lane = self._lanes[sender] = _Lane(self._latency, self._blocks, self._seed, sender)
         group = lane.group
-        if group.receivers is not receivers:
-            group = lane.group = lane.groups.get(receivers) or self._aim(lane, sender, receivers)
+        if group.receivers is not receivers or group.until_us <= self._clock.now_us:
+            group = lane.group = self._group(lane, sender, receivers)
         group.message_count += 1
         group.size_bytes += size_bytes
         delays = lane.delays(len(receivers))
-        if self._loss or group.cuts:
-            self._clock.post(sender, message, self._disturbed(lane, delays))
-        else:
-            self._clock.post(sender, message, zip(group.targets, delays, strict=True))
+        if self._loss or group.held_count:
+            self._clock.post(sender, message, *self._disturbed(lane, delays))
+        elif group.targets:
+            kept = compress(delays, group.releases) if group.dropped_count else delays
+            self._clock.post(sender, message, group.targets, kept)
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
         """Return the traffic so far, sorted by sender and receiver."""
-        return {
-            (sender, receiver): traffic
-            for sender, lane in sorted(self._lanes.items())
-            for receiver, traffic in sorted(lane.traffic().items())
+        found = {
+            (sender, receiver): Traffic(lost_count=count, held_count=-lane.held_and_lost[receiver])
+            for sender, lane in self._lanes.items()
+            for receiver, count in lane.lost.items()
         }
+        for sender, group in self._groups:
+            count = group.message_count
+            for receiver, release in zip(group.receivers, group.releases, strict=True):
+                held, dropped = count * (release > _NEVER), count * (release == _NEVER)
+                sent, pair = Traffic(count, group.size_bytes, held, dropped), (sender, receiver)
+                found[pair] = found[pair] + sent if pair in found else sent
+        return dict(sorted(found.items()))
 
     def worst_loss(self) -> float:
         """Return the probability that a message is never delivered: the same for every pair."""
@@ -138,83 +156,83 @@ class UniformNetwork:
 
     def total(self) -> Traffic:
         """Return the traffic so far of all instances."""
-        lanes = self._lanes.values()
-        groups = [group for lane in lanes for group in lane.groups.values()]
-        return Traffic(
-            sum(group.message_count * len(group.receivers) for group in groups),
-            sum(group.size_bytes * len(group.receivers) for group in groups),
-            held_count=sum(group.total(group.held) for group in groups if group.held)
-            - sum(lane.held_and_lost.total() for lane in lanes),
-            dropped_count=sum(group.total(group.dropped) for group in groups if group.dropped),
-            lost_count=sum(lane.lost.total() for lane in lanes),
-        )
+        messages = size_bytes = held = dropped = lost = 0
+        for _, group in self._groups:
+            messages += group.message_count * len(group.receivers)
+            size_bytes += group.size_bytes * len(group.receivers)
+            held += group.message_count * group.held_count
+            dropped += group.message_count * group.dropped_count
+        for lane in self._lanes.values() if self._loss else ():
+            held -= lane.held_and_lost.total()
+            lost += lane.lost.total()
+        return Traffic(messages, size_bytes, held, dropped, lost)
 
-    def _aim(self, lane: "_Lane", sender: str, receivers: tuple[str, ...]) -> "_Group":
-        """Make the group of receivers that the sender addresses together for the first time."""
-        sides = tuple(map(self._side_of.__getitem__, receivers))
-        here = self._side_of[sender]
-        cuts = {side: self._cuts_between(here, side) for side in sides if side != here}
-        targets = tuple(map(self._targets.__getitem__, receivers))
-        group = lane.groups[receivers] = _Group(receivers, targets, sides, cuts)
+    def _group(self, lane: "_Lane", sender: str, receivers: tuple[str, ...]) -> "_Group":
+        """The group of these receivers under the current partitions."""
+        now_us, group = self._clock.now_us, lane.groups.get(receivers)
+        if group is not None and now_us < group.until_us:
+            return group
+        until_us = self._changes_us[bisect_right(self._changes_us, now_us)]
+        key = self._side_of[sender], until_us
+        if key not in self._releases:
+            to = {side: self._release(key[0], side) for side in self._sides.values()}
+            self._releases[key] = {each: to[side] for each, side in self._side_of.items()}
+        releases = tuple(map(self._releases[key].__getitem__, receivers))
+        targets = tuple(map(self._targets.__getitem__, compress(receivers, releases)))
+        held, dropped = len(targets) - releases.count(_AT_ONCE), len(receivers) - len(targets)
+        group = _Group(receivers, until_us, releases, targets, held, dropped)
+        lane.groups[receivers] = group
+        self._groups.append((sender, group))
         return group
 
-    def _cuts_between(self, here: str, there: str) -> _Cuts:
-        found = self._cuts.get((here, there))
-        if found is None:
-            holding = [each for each in self._partitions if not each.drop]
-            dropping = [each for each in self._partitions if each.drop]
-            found = cuts_between(holding, here, there), cuts_between(dropping, here, there)
-            self._cuts[here, there] = found
-        return found
+    def _release(self, here: str, there: str) -> int:
+        """When the partitions release a message that is sent now, or `_AT_ONCE`, or `_NEVER`."""
+        holds = cuts_between([each for each in self._partitions if not each.drop], here, there)
+        drops = cuts_between([each for each in self._partitions if each.drop], here, there)
+        release = release_us(holds, self._clock.now_us)
+        if release is None or release_us(drops, release) != release:
+            return _NEVER
+        return _AT_ONCE if release == self._clock.now_us else release
 
-    def _disturbed(self, lane: "_Lane", delays: list[int]) -> list[tuple[Target, int]]:
-        """The receivers that a message reaches despite partitions and loss, with its delays."""
+    def _disturbed(self, lane: "_Lane", delays: list[int]) -> tuple[Iterable[Target], list[int]]:
+        """The receivers that a message reaches despite partitions and loss, and its delays."""
         group, now_us = lane.group, self._clock.now_us
-        waits = {side: _wait_us(cuts, now_us) for side, cuts in group.cuts.items()}
-        for side, wait_us in waits.items():
-            if wait_us != 0:
-                counts = group.dropped if wait_us is None else group.held
-                counts[side] = counts.get(side, 0) + 1
-        waits_us = [waits.get(side, 0) for side in group.sides]
+        releases = list(group.releases)
         for index, chance in enumerate(lane.chances(len(delays)) if self._loss else ()):
-            if chance < self._loss and waits_us[index] is not None:
+            if chance < self._loss and releases[index] != _NEVER:
                 lane.lost[group.receivers[index]] += 1
-                lane.held_and_lost[group.receivers[index]] += bool(waits_us[index])
-                waits_us[index] = None
-        return [
-            (target, wait_us + delay_us)
-            for target, wait_us, delay_us in zip(group.targets, waits_us, delays, strict=True)
-            if wait_us is not None
+                lane.held_and_lost[group.receivers[index]] += releases[index] != _AT_ONCE
+                releases[index] = _NEVER
+        return map(self._targets.__getitem__, compress(group.receivers, releases)), [
+            delay_us if release == _AT_ONCE else release - now_us + delay_us
+            for release, delay_us in zip(releases, delays, strict=True)
+            if release != _NEVER
         ]
 
 
 @dataclass(slots=True, eq=False)
 class _Group:
-    """The receivers of a broadcast, with counts of the messages sent to all of them."""
+    """The receivers of a broadcast while no partition changes, and the messages sent to them."""
 
     receivers: tuple[str, ...] = ()
+    until_us: float = 0
+    """The next change of a partition."""
+    releases: tuple[int, ...] = ()
+    """When the partitions release a message to each receiver; false only for `_NEVER`."""
     targets: tuple[Target, ...] = ()
-    """The function that takes in a message at each receiver."""
-    sides: tuple[str, ...] = ()
-    """The side of each receiver."""
-    cuts: Mapping[str, _Cuts] = field(default_factory=dict)
-    """The partitions between the sender and each other side."""
+    """The function that takes in a message, at each receiver that it reaches."""
+    held_count: int = 0
+    """Receivers whose messages wait for a partition to heal."""
+    dropped_count: int = 0
+    """Receivers whose messages a partition drops."""
     message_count: int = 0
     size_bytes: int = 0
-    held: dict[str, int] = field(default_factory=dict)
-    """Messages that waited for a partition to heal, by side."""
-    dropped: dict[str, int] = field(default_factory=dict)
-    """Messages that a partition dropped, by side."""
-
-    def total(self, by_side: Mapping[str, int]) -> int:
-        """Turn counts of messages by side into the number of their copies."""
-        return sum(count * self.sides.count(side) for side, count in by_side.items())
 
 
 class _Lane:
     """One sender: its groups of receivers, and its random streams."""
 
-    def __init__(self, latency: LinkLatency, seed: int, sender: str) -> None:
+    def __init__(self, latency: LinkLatency, blocks: int, seed: int, sender: str) -> None:
         self.group = _Group()
         """The group of the last message."""
         self.groups: dict[tuple[str, ...], _Group] = {}
@@ -223,30 +241,18 @@ class _Lane:
         self.held_and_lost: Counter[str] = Counter()
         """Those of them that a group has counted as held."""
         self._latency = latency
+        self._blocks = blocks
         self._generator = lane_stream(seed, sender)
         self._losses: np.random.Generator | None = None
         self._name = (seed, sender)
         self._delays: list[int] = []
         self._next = 0
 
-    def traffic(self) -> dict[str, Traffic]:
-        """The traffic so far, by receiver."""
-        found = {
-            receiver: Traffic(lost_count=count, held_count=-self.held_and_lost[receiver])
-            for receiver, count in self.lost.items()
-        }
-        for group in self.groups.values():
-            for receiver, side in zip(group.receivers, group.sides, strict=True):
-                held, dropped = group.held.get(side, 0), group.dropped.get(side, 0)
-                sent = Traffic(group.message_count, group.size_bytes, held, dropped)
-                found[receiver] = found.get(receiver, Traffic()) + sent
-        return found
-
     def delays(self, count: int) -> list[int]:
         """The next delays: whole microseconds, each at least one."""
         start, end = self._next, self._next + count
         if end > len(self._delays):
-            drawn = draw(self._latency, self._generator, block_of(count))
+            drawn = draw(self._latency, self._generator, self._blocks * block_of(count))
             self._delays = self._delays[start:] + whole_us(drawn).tolist()
             start, end = 0, count
         self._next = end
@@ -259,12 +265,3 @@ class _Lane:
             self._losses = stream(seed, "swift/loss", sender)
         found: list[float] = self._losses.random(count).tolist()
         return found
-
-
-def _wait_us(cuts: _Cuts, now_us: int) -> int | None:
-    """The wait of a message that is sent now; None if it is dropped."""
-    holds, drops = cuts
-    release = release_us(holds, now_us)
-    if release is None or (drops and release_us(drops, release) != release):
-        return None
-    return release - now_us
