@@ -32,8 +32,10 @@ class Parcel:
     """Bytes on the wire."""
     waiting: bool
     """Whether its sender waits for the decision of the slot."""
-    relayed: int = 0
-    """The bits of all events but the last, if they are verdicts and proposals: see `relays`."""
+    bits: tuple[int, ...] = ()
+    """The bit of each event, if all are verdicts and proposals: see `relays`."""
+    mask: int = 0
+    """All those bits."""
 
 
 @dataclass(frozen=True, slots=True)

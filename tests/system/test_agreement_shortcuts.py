@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tclearn.consensus.judging import FACES_MAX, JudgingNode
+from tclearn.consensus.messages import Receive
 from tclearn.consensus.statements import Verdict, ViewPrepare, Vote
 from tclearn.scenarios.adversaries import interposer_of
 from tclearn.scenarios.agreement import wire
@@ -53,17 +54,17 @@ def test_relayed_verdicts_are_skipped(monkeypatch):
 
 
 def test_nothing_is_skipped_once_a_liar_has_more_verdicts_than_nodes_count():
-    relays = Relays(skippable=True)
+    relays = Relays()
     for number in range(FACES_MAX + 1):
         assert relays.skippable
-        relays.sent("h01", replace(VERDICT, candidate=bytes([number] * 32)))
+        relays.bits([Receive("h01", replace(VERDICT, candidate=bytes([number] * 32)))])
     assert not relays.skippable
 
 
 def test_statements_of_the_agreement_are_never_skipped():
-    relays = Relays(skippable=True)
-    assert relays.mask(1, [("h01", VERDICT), ("h02", VERDICT)]) == 0b11
-    assert relays.mask(1, [("h01", VERDICT), ("h02", ViewPrepare(1, 0, VALUES[0]))]) == 0
+    relays, first = Relays(), Receive("h01", VERDICT)
+    assert relays.bits([first, Receive("h02", VERDICT), first]) == (1, 2, 1)
+    assert relays.bits([first, Receive("h02", ViewPrepare(1, 0, VALUES[0]))]) == ()
 
 
 @pytest.mark.parametrize("more", ["nothing", "mutation"])
