@@ -14,17 +14,20 @@ from pydantic import (
     BeforeValidator,
     ConfigDict,
     Field,
+    GetJsonSchemaHandler,
     PlainSerializer,
     Strict,
     WithJsonSchema,
 )
-from pydantic_core import PydanticCustomError
+from pydantic.json_schema import JsonSchemaValue
+from pydantic_core import CoreSchema, PydanticCustomError
 
 from tclearn.crypto.errors import IdentityError
 from tclearn.crypto.keys.identity import NodeId, node_id
 
 from ..errors import ScenarioError, shown
 from . import units
+from .descriptions import describe
 
 FACTOR_MAX: Final = 1e6
 """The largest factor or deviation of an attack."""
@@ -64,8 +67,15 @@ class Section(BaseModel):
         allow_inf_nan=False,
         serialize_by_alias=True,
         validate_default=True,  # defaults are written as they would be in a file
-        use_attribute_docstrings=True,
     )
+
+    @classmethod
+    def __get_pydantic_json_schema__(
+        cls, core_schema: CoreSchema, handler: GetJsonSchemaHandler, /
+    ) -> JsonSchemaValue:
+        schema = handler(core_schema)
+        describe(cls, handler.resolve_ref_schema(schema).get("properties", {}))
+        return schema
 
 
 def given(value: Any) -> Any:

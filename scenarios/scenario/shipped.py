@@ -5,7 +5,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 _PACKAGE: Final = Path(__file__).parents[1]
 
@@ -46,6 +46,12 @@ def entries(library: Path) -> Sequence[LibraryEntry]:
         description = json.loads(written) if written.startswith('"') else written
         found.append(LibraryEntry(path.stem, description, path))
     return tuple(found)
+
+
+def read_schema(path: Path) -> dict[str, Any]:
+    """Read a shipped schema, which is faster than generating it."""
+    schema: dict[str, Any] = json.loads(path.read_bytes())
+    return schema
 
 
 def is_shipped(name: str, library: Path) -> bool:
