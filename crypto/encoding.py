@@ -12,6 +12,7 @@ arguments, map keys in the bytewise order of their encodings).
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
+from types import NoneType
 from typing import Any, Final, TypeAlias
 
 from .errors import CutShortError, EncodingError
@@ -43,6 +44,9 @@ CONTAINERS_MAX: Final = 2**21
 SHORT_KEYS_MAX: Final = 4096
 """The number of keys under 24 bytes that are cached with their encodings."""
 
+_HEADS_MAX: Final = 1024
+"""The number of cached heads; the same lengths and small numbers recur."""
+
 # Major types, RFC 8949 section 3.1. Above _MAP are tags, floats and other simple values.
 _UNSIGNED, _NEGATIVE, _BYTES, _TEXT, _ARRAY, _MAP = range(6)
 
@@ -50,15 +54,14 @@ _UNSIGNED, _NEGATIVE, _BYTES, _TEXT, _ARRAY, _MAP = range(6)
 # {information in the head: (bytes, the smallest argument that needs as many)}.
 _WIDTHS: Final = {24: (1, 24), 25: (2, 2**8), 26: (4, 2**16), 27: (8, 2**32)}
 
-_FALSE, _TRUE, _NULL = b"\xf4", b"\xf5", b"\xf6"
+_SIMPLE: Final = {False: b"\xf4", True: b"\xf5", None: b"\xf6"}
+_KINDS: Final = frozenset({str, bytes, int, bool, NoneType, list, tuple, dict, Encoded})
 
 # The heads that are a whole value.
 _WHOLE: Final[dict[int, Value]] = {
     **{_UNSIGNED << 5 | n: n for n in range(24)},
     **{_NEGATIVE << 5 | n: -1 - n for n in range(24)},
-    _FALSE[0]: False,
-    _TRUE[0]: True,
-    _NULL[0]: None,
+    **{head[0]: value for value, head in _SIMPLE.items()},
 }
 
 # The heads of the keys that nearly all maps have: {head: bytes of the head and the text}.
@@ -82,25 +85,26 @@ def encode(value: Value) -> bytes:
 def _encode(values: Sequence[Any], depth: int, write: Callable[[bytes], None]) -> None:
     """Write values one after another. Long bytes are not copied before the parts are joined."""
     for value in values:
-        if isinstance(value, str):
+        kind: type = type(value)
+        if kind not in _KINDS:
+            kind = _kind_of(kind)
+        if kind is str:
             write(_encode_short_text(value) if len(value) < 24 else _encode_text(value))
-        elif isinstance(value, bytes):
+        elif kind is bytes:
             write(_head(_BYTES, len(value)))
             write(value)
-        elif isinstance(value, bool):
-            write(_TRUE if value else _FALSE)
-        elif isinstance(value, int):
+        elif kind is int:
             write(_head(_UNSIGNED, value) if value >= 0 else _head(_NEGATIVE, -1 - value))
-        elif isinstance(value, Encoded):
+        elif kind is Encoded:
             write(value.data)
-        elif value is None:
-            write(_NULL)
+        elif kind is bool or value is None:
+            write(_SIMPLE[value])
         elif depth == DEPTH_MAX:
             raise EncodingError(f"expected at most {DEPTH_MAX} nested arrays and maps, found more")
-        elif isinstance(value, (list, tuple)):
+        elif kind is list or kind is tuple:
             write(_head(_ARRAY, len(value)))
             _encode(value, depth + 1, write)
-        elif isinstance(value, (dict, Mapping)):
+        elif kind is dict:
             write(_head(_MAP, len(value)))
             pairs: list[Value] = []
             for key in (_sorted_few_keys if len(value) < 24 else _sorted_keys)(tuple(value)):
@@ -108,6 +112,14 @@ def _encode(values: Sequence[Any], depth: int, write: Callable[[bytes], None]) -
             _encode(pairs, depth + 1, write)
         else:
             raise _unencodable(value)
+
+
+@lru_cache
+def _kind_of(other: type) -> type:
+    """The type that another is encoded as, such as ``str`` for an enum of texts; else itself."""
+    if issubclass(other, Mapping):
+        return dict
+    return next((kind for kind in other.__mro__ if kind in _KINDS), other)
 
 
 def _unencodable(value: object) -> EncodingError:
@@ -118,14 +130,9 @@ def _unencodable(value: object) -> EncodingError:
     )
 
 
+@lru_cache(_HEADS_MAX)
 def _head(major: int, argument: int) -> bytes:
     """Return a head: the major type and the argument in its shortest form."""
-    if argument < _TABLE_SIZE:
-        return _HEADS[major][argument]
-    return _long_head(major, argument)
-
-
-def _long_head(major: int, argument: int) -> bytes:
     kind = major << 5
     if argument < 24:
         return (kind | argument).to_bytes(1)
@@ -138,12 +145,6 @@ def _long_head(major: int, argument: int) -> bytes:
     if argument < 1 << 64:
         return (kind | 27).to_bytes(1) + argument.to_bytes(8)
     raise EncodingError("expected an integer from -2**64 to 2**64 - 1, found one outside")
-
-
-_TABLE_SIZE: Final = 256
-_HEADS: Final = tuple(
-    tuple(_long_head(major, argument) for argument in range(_TABLE_SIZE)) for major in range(8)
-)
 
 
 def _encode_text(value: str) -> bytes:

@@ -61,8 +61,12 @@ class LedgerStore(Protocol):
         """The storage of the guard with this name (`ledger.storage.guards`)."""
         ...
 
+    def mark_head(self, note: bytes) -> None:
+        """Store a checkpoint of the log as the newest, until another one replaces it."""
+        ...
+
     def keep_head(self, size: int, note: bytes) -> None:
-        """Store a checkpoint of the log, as the newest of its size."""
+        """Store a checkpoint of the log as the newest, and keep it as that of its size."""
         ...
 
     def close(self) -> None:
@@ -103,17 +107,28 @@ class DiskLedger:
         """The file of a guard."""
         return self._directory / name
 
+    def mark_head(self, note: bytes) -> None:
+        """Write the newest checkpoint next to the records."""
+        with self._writing_checkpoint():
+            replace_file(self._directory / CHECKPOINT_FILE, note)
+
     def keep_head(self, size: int, note: bytes) -> None:
-        """Write a checkpoint next to the records.
+        """Write a checkpoint next to the records, and into the folder of all checkpoints.
 
         The newest one first: a crash never leaves it older than those that are kept.
         """
+        self.mark_head(note)
         folder = self._directory / CHECKPOINTS_FOLDER
-        try:
-            replace_file(self._directory / CHECKPOINT_FILE, note)
+        with self._writing_checkpoint():
             folder.mkdir(exist_ok=True)
             replace_file(folder / f"{size:08d}.note", note)
+
+    @contextmanager
+    def _writing_checkpoint(self) -> Iterator[None]:
+        try:
+            yield
         except OSError as error:
+            folder = self._directory / CHECKPOINTS_FOLDER
             raise StoreError(f"cannot write a checkpoint in {folder}: {error.strerror}") from None
 
     def close(self) -> None:
@@ -153,6 +168,9 @@ class MemoryLedger:
     def guard(self, name: str) -> "MemoryJournal":
         """The journal of the guard with this name."""
         return self._journals.setdefault(name, MemoryJournal())
+
+    def mark_head(self, note: bytes) -> None:
+        """Do nothing: memory cannot be rolled back."""
 
     def keep_head(self, size: int, note: bytes) -> None:
         """Store a checkpoint."""

@@ -1,6 +1,6 @@
 """Assembles the outcome of a run from its hospitals and its monitor."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass
 
@@ -46,7 +46,10 @@ def conclude(
     rounds = tuple(row for _, row in sorted(recorder.rounds.items()))
     reason = _reason(end.ending, scenario, rounds)
     traffic = meter.traffic()
-    rows = tuple(_row(host, member, traffic) for host, member in hosts)
+    sent: dict[str, Traffic] = defaultdict(Traffic)
+    for (sender, _), each in traffic.items():
+        sent[sender] += each
+    rows = tuple(_row(host, member, sent[host.instance]) for host, member in hosts)
     first = coalition.first_model
     first_score, first_loss = first.claim.global_score_ppm, coalition.plan.global_loss(first.file)
     replica = next(member.replica for host, member in hosts if host.instance in awaited)
@@ -123,9 +126,8 @@ def _reason(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> s
             return ""
 
 
-def _row(host: Host, member: Hospital, traffic: Mapping[tuple[str, str], Traffic]) -> InstanceRow:
+def _row(host: Host, member: Hospital, sent: Traffic) -> InstanceRow:
     state = member.replica.state
-    sent = (each for (sender, _), each in traffic.items() if sender == host.instance)
     return InstanceRow(
         host.instance,
         state.height,
@@ -133,7 +135,7 @@ def _row(host: Host, member: Hospital, traffic: Mapping[tuple[str, str], Traffic
         state.ended,
         member.signature_count,
         sum(host.processor.spent.values()),
-        sum(sent, start=Traffic()),
+        sent,
     )
 
 

@@ -1,7 +1,8 @@
 """The configuration of each instance of a run: a hospital or a twin, with its faults."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import natural
@@ -10,7 +11,7 @@ from ..adversaries import Interposer, interposer_of
 from ..scenario.faults import Crash, Fault, hospital_of
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class InstanceConfig:
     """The peers of one instance, and its deviations from the protocol."""
 
@@ -27,7 +28,16 @@ class InstanceConfig:
 
     def instances_of(self, *hospitals: str) -> tuple[str, ...]:
         """The peers that run under the keys of these hospitals, twins included."""
+        if len(hospitals) == 1:
+            return self._by_hospital.get(hospitals[0], ())
         return tuple(peer for peer in self.peers if hospital_of(peer) in hospitals)
+
+    @cached_property
+    def _by_hospital(self) -> Mapping[str, tuple[str, ...]]:
+        found: dict[str, tuple[str, ...]] = {}
+        for peer in self.peers:
+            found[hospital_of(peer)] = (*found.get(hospital_of(peer), ()), peer)
+        return found
 
     def is_down(self, now_us: int) -> bool:
         """Whether it crashed before this time and has not recovered."""

@@ -9,7 +9,6 @@ import json
 import os
 from collections.abc import Callable, Mapping
 from functools import lru_cache
-from itertools import starmap
 from pathlib import Path
 from types import TracebackType
 
@@ -120,12 +119,19 @@ class TraceWriter:
 
 def json_line(time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> bytes:
     """The line that `json.dumps` writes for an event, joined from pieces that recur."""
-    pairs = b"".join(starmap(_pair, (("event", event), ("at", instance), *words.items())))
-    return b'{"time_us": %d%b}\n' % (time_us, pairs)
+    where, what = _pairs("event", "at", event, instance), _pairs(*words, *words.values())
+    return b'{"time_us": %d%b%b}\n' % (time_us, where, what)
 
 
 @lru_cache(maxsize=4096, typed=True)
-def _pair(key: str, word: Word) -> bytes:
+def _pairs(*words: Word) -> bytes:
+    """The members of an object, from all its keys and then all its values."""
+    half = len(words) // 2
+    return b"".join(map(_pair, words[:half], words[half:]))
+
+
+@lru_cache(maxsize=4096, typed=True)
+def _pair(key: Word, word: Word) -> bytes:
     return f", {json.dumps(key)}: {json.dumps(word)}".encode()
 
 

@@ -1,7 +1,6 @@
 """The exchange of checkpoints and cosignatures between hospitals."""
 
 from collections.abc import Sequence
-from functools import lru_cache
 from typing import Final
 
 from tclearn.crypto.errors import MerkleError
@@ -25,7 +24,6 @@ class CosigningExchange:
     def __init__(self, mine: Incarnation) -> None:
         self._mine = mine
         self._cosigner = mine.cosigner
-        self._instances_of = lru_cache(len(mine.config.peers))(mine.config.instances_of)
 
     def publish(self) -> Effects:
         """Sign a checkpoint if one is due; `ask` follows when it is signed."""
@@ -52,7 +50,7 @@ class CosigningExchange:
         if mine.node not in state.members.nodes and mine.node not in state.logs:
             return ()
         author = message.owner if isinstance(message, HeadMessage) else message.witness
-        places = self._instances_of(author)
+        places = mine.config.instances_of(author)
         try:
             if isinstance(message, CosignatureMessage):
                 return self.ask(places) if self._cosigner.receive(message) else ()

@@ -78,7 +78,8 @@ class StatementExchange:
             yield from self._receive_draft(message, statement)
         if signed.node != slot.node:
             yield self._keep(signed)
-            yield from self._compare(signed)
+            if isinstance(statement, Proposal) or self._is_unknown(statement):
+                yield from self._compare(signed)
         if message.draft is not None:
             slot.mine.evidence.compare_updates(message, slot.state.head)
 
@@ -144,15 +145,21 @@ class StatementExchange:
         elif self._proposal.statement != proposal.statement:
             self._slot.mine.evidence.convict(self._proposal, proposal)
 
+    def _is_unknown(self, said: Statement) -> bool:
+        """Whether it is a verdict on a candidate that this hospital does not have."""
+        return (
+            isinstance(said, Verdict)
+            and said.candidate not in self._slot.candidates
+            and said.candidate != NO_CANDIDATE
+        )
+
     def _forward_proposal(self, signed: Signed[Statement]) -> Iterator[Post]:
         """Send the leader's proposal to the author of a verdict on another candidate."""
-        slot, said, author = self._slot, signed.statement, signed.node
+        slot, author = self._slot, signed.node
         if (
             self._proposal is not None
             and author != slot.leader
-            and isinstance(said, Verdict)
-            and said.candidate != NO_CANDIDATE
-            and said.candidate not in slot.candidates
+            and self._is_unknown(signed.statement)
             and author not in self._shown
         ):
             self._shown.add(author)

@@ -1,6 +1,6 @@
 """Validates candidate models for one hospital, and updates its acceptance threshold."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.cohort import Samples
@@ -29,10 +29,15 @@ class Judge:
     """The checks and thresholds for candidates."""
     local_set: Samples
     """The hospital's own L."""
+    _on_l: dict[bytes, int] = field(default_factory=dict, init=False, repr=False, compare=False)
+    """The scores on L of the current model and of the candidate validated since, by file."""
 
     def validate(self, file: bytes, claimed: ModelClaim, bar: AcceptanceThreshold) -> Validation:
         """Validate a candidate on G, then on L, against a threshold."""
-        return self.judge(self.plan.measure(file, claimed), bar)
+        found = self.judge(self.plan.measure(file, claimed), bar)
+        if "local" in found.scores and len(self._on_l) < 2:
+            self._on_l[file] = found.scores["local"]
+        return found
 
     def judge(self, measured: Measured | Validation, bar: AcceptanceThreshold) -> Validation:
         """Compare a measurement on G with a threshold, then validate on L."""
@@ -50,14 +55,14 @@ class Judge:
         self, bar: AcceptanceThreshold, file: bytes, best_score: int | None
     ) -> AcceptanceThreshold:
         """The threshold for a current model; `best_score` is as in `Learner.set_threshold`."""
-        first = replace(FIRST_BAR, changes=bar.changes)
         if best_score is None:
-            return first
-        plan, found = self.plan, self.plan.on_g(file)
-        local = evaluate(plan.model, found.weights, self.local_set, plan.thresholds.score)
-        return replace(
-            self.raised(first, file, found.global_ppm, local), best_global_ppm=best_score
-        )
+            return replace(FIRST_BAR, changes=bar.changes)
+        plan, found, local = self.plan, self.plan.on_g(file), self._on_l.get(file)
+        if local is None:
+            local = evaluate(plan.model, found.weights, self.local_set, plan.thresholds.score)
+        self._on_l.clear()
+        self._on_l[file] = local
+        return AcceptanceThreshold(best_score, local, found.global_ppm, file, bar.changes)
 
     def raised(
         self,

@@ -34,6 +34,8 @@ _NO_ROOT = Digest(bytes(32))
 
 _verify_owner = lru_cache(maxsize=256)(verify_cosignature)
 """Every witness verifies the same signature of an owner; the program does it once."""
+_verify_extension = lru_cache(maxsize=256)(verify_consistency)
+"""And most verify the same proof."""
 
 
 class Cosigner:
@@ -64,6 +66,8 @@ class Cosigner:
         self._acknowledged: dict[NodeId, int] = {}
         self._head: Checkpoint | None = None
         self._cosignatures: dict[NodeId, Cosignature] = {}
+        self._requests: dict[int, HeadMessage] = {}
+        """The requests to cosign the head, by the size that the witness has cosigned."""
         self._written_count = 0
 
     @property
@@ -94,8 +98,9 @@ class Cosigner:
         origin = log_origin(self._chain_id, self._node)
         self._head = Checkpoint(origin, log.size, log.root())
         self._cosignatures = {self._node: self._cosign(self._head, time_us)}
+        self._requests = {}
         self._written_count = 0
-        self.keep_head()
+        self._store.mark_head(format_note(Note(self._head, (self._cosignatures[self._node],))))
 
     def keep_head(self) -> None:
         """Write the newest checkpoint to disk, with its cosignatures so far.
@@ -121,8 +126,11 @@ class Cosigner:
         head, old_size = self._head, self._acknowledged.get(witness, 0)
         if head is None or witness in self._cosignatures or not 0 <= old_size <= head.size:
             return None
-        proof = log.consistency_proof(old_size, head.size) if old_size else ()
-        return HeadMessage(self._node, head, self._cosignatures[self._node], old_size, proof)
+        if old_size not in self._requests:
+            proof = log.consistency_proof(old_size, head.size) if old_size else ()
+            own = self._cosignatures[self._node]
+            self._requests[old_size] = HeadMessage(self._node, head, own, old_size, proof)
+        return self._requests[old_size]
 
     def receive(self, answer: CosignatureMessage) -> bool:
         """Process an answer; return whether to ask the witness again, from another size.
@@ -168,7 +176,7 @@ class Cosigner:
         if last_size != message.old_size:
             return CosignatureMessage(self._node, head.origin, last_size, None)
         if last_size:
-            verify_consistency(last_size, head.size, message.proof, last_root, head.root)
+            _verify_extension(last_size, head.size, message.proof, last_root, head.root)
         self._seen.advance(head.origin, head.size, head.root)
         cosignature = self._cosign(head, time_us)
         return CosignatureMessage(self._node, head.origin, head.size, cosignature)

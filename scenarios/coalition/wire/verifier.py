@@ -83,8 +83,7 @@ class Verifier:
         node, statement = signed.node, signed.statement
         key = key_of(node, members)
         by = (signed, key, members.digests[node])
-        passed = self._sound.get(id(signed))
-        if passed is not None and passed[0] is signed and passed[1:] == by[1:]:
+        if self._sound.get(id(signed)) == by:  # the entry holds its object, so the id is its own
             return
         label, fields = signing_fields(statement, self._chain_id, node, members.digests[node])
         self.check_fields(key, label, fields, signed.signature)
