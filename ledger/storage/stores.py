@@ -12,7 +12,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import Value, decode, encode
 
 from ..errors import BlobError, StoreError
-from .durability import replace_file
+from .durability import flush_directory, flush_file, replace_file
 from .frames import StoredRecord
 from .segments import CHECKPOINT_FILE, CHECKPOINTS_FOLDER, LedgerWriter, read_records
 
@@ -70,16 +70,21 @@ class LedgerStore(Protocol):
         ...
 
     def close(self) -> None:
-        """Let others write; safe to call again."""
+        """Let others write; safe to call again. Raises `StoreError` if it cannot be flushed."""
         ...
 
 
 class DiskLedger:
-    """A `LedgerStore` in a directory: see `ledger.storage.segments`."""
+    """A `LedgerStore` in a directory (`ledger.storage.segments`), flushed when it is closed.
+
+    Until then its files survive a killed process but no power failure. That suffices for a
+    simulation, which can be repeated, and in which n hospitals would wait in turn for one disk.
+    """
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
         self._writer: LedgerWriter | None = None
+        self._unflushed: dict[Path, None] = {}
 
     @property
     def cut_bytes(self) -> int:
@@ -89,10 +94,10 @@ class DiskLedger:
 
     def open(self) -> None:
         """Take the lock, and cut off a torn write."""
-        self._writer = LedgerWriter(self._directory)
+        self._writer = LedgerWriter(self._directory, durable=False)
 
     def append(self, payload: bytes) -> None:
-        """Write one record and return when the disk has it."""
+        """Write one record."""
         if self._writer is None:
             raise StoreError(f"the ledger {self._directory} is closed")
         self._writer.append(payload)
@@ -109,8 +114,7 @@ class DiskLedger:
 
     def mark_head(self, note: bytes) -> None:
         """Write the newest checkpoint next to the records."""
-        with self._writing_checkpoint():
-            replace_file(self._directory / CHECKPOINT_FILE, note)
+        self._write_note(self._directory / CHECKPOINT_FILE, note)
 
     def keep_head(self, size: int, note: bytes) -> None:
         """Write a checkpoint next to the records, and into the folder of all checkpoints.
@@ -118,23 +122,35 @@ class DiskLedger:
         The newest one first: a crash never leaves it older than those that are kept.
         """
         self.mark_head(note)
-        folder = self._directory / CHECKPOINTS_FOLDER
-        with self._writing_checkpoint():
-            folder.mkdir(exist_ok=True)
-            replace_file(folder / f"{size:08d}.note", note)
-
-    @contextmanager
-    def _writing_checkpoint(self) -> Iterator[None]:
-        try:
-            yield
-        except OSError as error:
-            folder = self._directory / CHECKPOINTS_FOLDER
-            raise StoreError(f"cannot write a checkpoint in {folder}: {error.strerror}") from None
+        self._write_note(self._directory / CHECKPOINTS_FOLDER / f"{size:08d}.note", note)
 
     def close(self) -> None:
-        """Release the files and the lock."""
-        if self._writer is not None:
+        """Flush the records and then the checkpoints; release the files and the lock."""
+        if self._writer is None:
+            return
+        notes, self._unflushed = self._unflushed, {}
+        try:
+            self._writer.flush()
+            for path in notes:
+                flush_file(path)
+            for folder in dict.fromkeys(path.parent for path in notes):
+                flush_directory(folder)
+        except OSError as error:
+            raise self._cannot_write(error) from None
+        finally:
             self._writer.close()
+
+    def _write_note(self, path: Path, note: bytes) -> None:
+        try:
+            path.parent.mkdir(exist_ok=True)
+            replace_file(path, note, durable=False)
+        except OSError as error:
+            raise self._cannot_write(error) from None
+        self._unflushed[path] = None
+
+    def _cannot_write(self, error: OSError) -> StoreError:
+        folder = self._directory / CHECKPOINTS_FOLDER
+        return StoreError(f"cannot write a checkpoint in {folder}: {error.strerror}")
 
 
 class MemoryLedger:

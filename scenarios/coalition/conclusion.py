@@ -46,10 +46,10 @@ def conclude(
     rounds = tuple(row for _, row in sorted(recorder.rounds.items()))
     reason = _reason(end.ending, scenario, rounds)
     traffic = meter.traffic()
-    sent: dict[str, Traffic] = defaultdict(Traffic)
+    by_sender: dict[str, Traffic] = defaultdict(Traffic)
     for (sender, _), each in traffic.items():
-        sent[sender] += each
-    rows = tuple(_row(host, member, sent[host.instance]) for host, member in hosts)
+        by_sender[sender] += each
+    rows = tuple(_row(host, member, by_sender[host.instance]) for host, member in hosts)
     first = coalition.first_model
     first_score, first_loss = first.claim.global_score_ppm, coalition.plan.global_loss(first.file)
     replica = next(member.replica for host, member in hosts if host.instance in awaited)

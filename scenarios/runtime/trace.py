@@ -85,8 +85,11 @@ class TraceWriter:
             StoreError: When it cannot be written.
         """
         try:
+            if self._path is None:
+                return 0
             self._file.flush()
-            return 0 if self._path is None else self._path.stat().st_size
+            os.fsync(self._file.fileno())
+            return self._path.stat().st_size
         except OSError as error:
             raise StoreError(f"cannot write the trace {self._path}: {error.strerror}") from None
 

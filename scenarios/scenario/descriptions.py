@@ -33,4 +33,6 @@ def _docstrings(section: type) -> dict[str, str]:
             match pair:
                 case ast.AnnAssign(target=ast.Name(id=name)), ast.Expr(ast.Constant(str(text))):
                     found[name] = inspect.cleandoc(text)
+                case _:
+                    pass
     return found

@@ -1,5 +1,7 @@
 """What a hospital keeps is the same on a disk and in memory."""
 
+import errno
+import os
 from collections.abc import Callable
 from pathlib import Path
 
@@ -8,6 +10,7 @@ import pytest
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import BlobError, StoreError
+from tclearn.ledger.storage import segments
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.guards import ConflictError, SignState, WitnessState
 from tclearn.ledger.storage.segments import SIGN_STATE_FILE, WITNESS_STATE_FILE
@@ -97,3 +100,57 @@ def test_a_blob_is_found_by_its_digest(blobs: Blobs) -> None:
     assert blobs.get(A) == b"a"
     with pytest.raises(BlobError):
         blobs.get(B)
+
+
+def flushed_during(monkeypatch, act):
+    """The inodes that are flushed, in order."""
+    found = []
+    with monkeypatch.context() as patch:
+        for name in ("fsync", "fdatasync"):
+            patch.setattr(os, name, lambda descriptor: found.append(os.fstat(descriptor).st_ino))
+        act()
+    return found
+
+
+def test_closing_flushes_the_records_and_then_the_checkpoints(tmp_path, monkeypatch):
+    store = DiskLedger(tmp_path)
+    store.open()
+
+    def write():
+        store.append(b"first")
+        store.keep_head(1, b"one")
+        store.mark_head(b"two")
+
+    assert flushed_during(monkeypatch, write) == []
+    assert (tmp_path / "checkpoint").read_bytes() == b"two"
+    assert [each.read_bytes() for each in (tmp_path / "checkpoints").iterdir()] == [b"one"]
+    names = "00000000.seg", "checkpoint", "checkpoints/00000001.note", ".", "checkpoints"
+    assert flushed_during(monkeypatch, store.close) == [(tmp_path / x).stat().st_ino for x in names]
+    assert flushed_during(monkeypatch, store.close) == []
+
+
+def test_a_full_segment_is_flushed_before_the_next_begins(tmp_path, monkeypatch):
+    monkeypatch.setattr(segments, "SEGMENT_SIZE_MAX", 20)
+    store = DiskLedger(tmp_path)
+    store.open()
+    store.append(b"first")
+    flushed = flushed_during(monkeypatch, lambda: store.append(b"second"))
+    assert flushed[0] == (tmp_path / "00000000.seg").stat().st_ino
+    store.close()
+
+
+@pytest.mark.parametrize("call", ["fsync", "fdatasync"])
+def test_a_ledger_that_cannot_be_flushed_says_so_and_is_released(tmp_path, monkeypatch, call):
+    def fail(_):
+        raise OSError(errno.ENOSPC, "No space left")
+
+    store = DiskLedger(tmp_path)
+    store.open()
+    store.append(b"first")
+    store.mark_head(b"one")
+    with monkeypatch.context() as patch:
+        patch.setattr(os, call, fail)
+        with pytest.raises(StoreError, match="No space left"):
+            store.close()
+    store.open()
+    store.close()

@@ -88,6 +88,14 @@ def test_a_head_is_kept_with_the_cosignatures_it_has(group: Cosigners) -> None:
         assert [each.timestamp for each in note.cosignatures] == [10, 11]
 
 
+def test_a_head_without_cosignatures_is_stored_at_once_and_kept_later(group: Cosigners) -> None:
+    group.head(LEAVES[:3])
+    first = (group.folder / A / "checkpoint").read_bytes()
+    assert parse_note(first).checkpoint.size == 3
+    assert group.head(LEAVES[:5]).checkpoint.size == 5
+    assert (group.folder / A / "checkpoints/00000003.note").read_bytes() == first
+
+
 def test_a_head_of_the_first_second_says_that_it_is_the_newest(group: Cosigners) -> None:
     """C2SP tlog-cosignature: a timestamp of zero leaves that statement out."""
     group.cosigners[A].sign_head(log_of(LEAVES[:3]), 0)

@@ -5,14 +5,18 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+import torch
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.fl.validate import Measured, Reason, measure
+from tclearn.fl.candidate import claim_for
+from tclearn.fl.model import from_bytes, to_bytes
+from tclearn.fl.validate import Measured, Reason, evaluate, measure
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import check_total
 from tclearn.ledger.storage.guards import ConflictError, SignState
 from tclearn.scenarios.coalition.founding import found
+from tclearn.scenarios.coalition.learning.judge import FIRST_BAR, Judge
 from tclearn.scenarios.runtime.trace import json_line
 from tclearn.scenarios.scenario.load import parse
 from tests.core.forge import committed, small_rule, sum_of
@@ -44,6 +48,26 @@ def test_a_measured_model_passes_with_no_other_claim_and_on_no_other_set():
     assert plan.measure(file[:-1] + b"\x01", claim).reason is Reason.FILE_DIGEST
     flipped = replace(plan.global_set, labels=1 - plan.global_set.labels)
     assert replace(plan, global_set=flipped).on_g(file).global_ppm != first.global_ppm
+
+
+def test_remembered_scores_are_those_of_their_own_model():
+    coalition = found(parse(QUICK, "quick.yaml"))
+    plan, local = coalition.plan, coalition.cohort.shares[0].local
+    start, judge, score = coalition.first_model.file, Judge(plan, local), plan.thresholds.score
+    models = [from_bytes(plan.model, start) for _ in range(4)]
+    for seed, weights in enumerate(models):
+        for each in weights.values():
+            each.normal_(generator=torch.Generator().manual_seed(seed))
+    seen = set()
+    for number in (0, 1, 1, 0, 2, 3, 0, 3):
+        weights, file = models[number], to_bytes(models[number])
+        on_g, on_l = (evaluate(plan.model, weights, x, score) for x in (plan.global_set, local))
+        for other in (file, start):
+            judge.validate(other, claim_for(other, plan.on_g(other).global_ppm), FIRST_BAR)
+        bar = judge.bar_after(FIRST_BAR, file, 7)
+        assert (bar.best_global_ppm, bar.last_global_ppm, bar.last_local_ppm) == (7, on_g, on_l)
+        seen.add(on_l)
+    assert len(seen) > 1
 
 
 def test_a_total_that_was_checked_opens_no_other_commitments():
