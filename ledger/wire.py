@@ -7,7 +7,7 @@ messages, too.
 
 from collections.abc import Mapping
 from enum import Enum, StrEnum, auto, unique
-from typing import TYPE_CHECKING, ClassVar, NamedTuple
+from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 from tclearn.crypto.keys.identity import NodeId
 
@@ -57,6 +57,9 @@ class Checks(NamedTuple):
     proofs: int = 0
 
 
+ONE_SIGNATURE: Final = Checks(signatures=1)
+
+
 class WireMessage:
     """A message: a frozen dataclass with `slot`, `size_bytes`, `purpose` and `discloses`."""
 
@@ -96,4 +99,4 @@ class WireMessage:
 
     def checks(self, height: int) -> Checks:
         """The checks of a receiver with a ledger of this height; by default one signature."""
-        return Checks(signatures=1)
+        return ONE_SIGNATURE

@@ -15,7 +15,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Block
-from tclearn.ledger.wire import WireMessage
+from tclearn.ledger.wire import ONE_SIGNATURE, WireMessage
 
 from ...errors import SimulationError
 from ...runtime.broadcaster import Supporting
@@ -101,6 +101,7 @@ class Hospital:
         self._incarnate()
         self.node = self._mine.node
         self.signing = self._mine.signing
+        self._verifying = {Work.VERIFY: shared.coalition.costs.verify_us}
 
     @property
     def replica(self) -> LiveReplica:
@@ -284,11 +285,14 @@ class Hospital:
 
     def effort(self, message: WireMessage) -> Cost:
         """The simulated time that it takes to verify a message."""
-        state, costs = self._mine.replica.state, self._shared.coalition.costs
-        signatures, proofs = message.checks(state.height)
-        effort = {Work.VERIFY: signatures * costs.verify_us}
-        if proofs and state.genesis.norm is not None:
-            effort[Work.CHECK] = proofs * costs.check_us(state.genesis.norm.length)
+        state = self._mine.replica.state
+        checks = message.checks(state.height)
+        if checks is ONE_SIGNATURE:  # nearly all messages
+            return self._verifying
+        costs = self._shared.coalition.costs
+        effort = {Work.VERIFY: checks.signatures * costs.verify_us}
+        if checks.proofs and state.genesis.norm is not None:
+            effort[Work.CHECK] = checks.proofs * costs.check_us(state.genesis.norm.length)
         return effort
 
     def handle(self, sender: str, message: WireMessage) -> Effects:

@@ -5,7 +5,7 @@ the model or update that travels with it.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final
 
@@ -43,7 +43,7 @@ from tclearn.ledger.format.data_blocks import DATA_STATEMENT
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.notice import EvidenceNotice, Notice
 from tclearn.ledger.format.seal import NodeSeal, Seal
-from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
+from tclearn.ledger.wire import ONE_SIGNATURE, Checks, Disclosure, Purpose, WireMessage
 
 AHEAD: Final = 2
 """A request is for the second slot after the last block, so that all members receive it in time."""
@@ -136,13 +136,17 @@ class StatementMessage(WireMessage):
     """Statements of others that this one rests on; the receiver processes them first."""
     again: bool = False
     """Whether it was sent before: its sender waits, and may have missed the decision."""
+    slot: int = field(init=False)
+    """The slot of the statement."""
+    label: tuple[str, NodeId] = field(init=False)
+    """Kind and author in the trace."""
 
     discloses = Disclosure.DRAFT
 
-    @property
-    def slot(self) -> int:
-        """The slot it belongs to."""
-        return self.signed.statement.slot
+    def __post_init__(self) -> None:
+        statement = self.signed.statement  # each of n receivers asks for these
+        object.__setattr__(self, "slot", statement.slot)
+        object.__setattr__(self, "label", (kind_of(statement), self.signed.node))
 
     @property
     def author(self) -> NodeId:
@@ -175,16 +179,11 @@ class StatementMessage(WireMessage):
         sizes = {Purpose.MODEL: model, Purpose.PROOF: sum(map(len, draft.files)) - model}
         return {purpose: size for purpose, size in sizes.items() if size}
 
-    @property
-    def label(self) -> tuple[str, NodeId]:
-        """Kind and author in the trace."""
-        return kind_of(self.signed.statement), self.signed.node
-
     def checks(self, height: int) -> Checks:
         """Every statement, and the updates and proofs of a draft."""
         statements, draft = 1 + len(self.supporting), self.draft
         if draft is None:
-            return Checks(statements)
+            return Checks(statements) if self.supporting else ONE_SIGNATURE
         return Checks(statements + len(draft.submitted), len(draft.proofs))
 
 
