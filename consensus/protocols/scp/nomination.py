@@ -15,6 +15,7 @@ Source: draft-mazieres-dinrg-scp-05, section 3.4; Mazières 2015, section 6.1; s
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Set
 from dataclasses import dataclass
+from functools import lru_cache
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -28,6 +29,9 @@ from .voting import Group, Tally
 
 LAST_RESORT_ROUND = 4
 """From this round on a node votes for the absence of a candidate, too, if that is justified."""
+
+_STATEMENTS_MAX = 1024
+"""The size of the caches of nominations: most nodes make and receive the same ones."""
 
 Combine = Callable[[frozenset[Digest]], Digest]
 """Makes one value of the confirmed candidates; the same at every node."""
@@ -48,6 +52,15 @@ class Nominated:
         return frozenset()
 
 
+@lru_cache(_STATEMENTS_MAX)
+def nomination_of(
+    slot: int, quorum_set: Digest, votes: frozenset[Digest], accepted: frozenset[Digest]
+) -> Nominate:
+    """The statement of a node with these values; the same object for all such nodes."""
+    return Nominate(slot, quorum_set, tuple(sorted(votes)), tuple(sorted(accepted)))
+
+
+@lru_cache(_STATEMENTS_MAX)
 def read(statement: Nominate) -> Nominated:
     """Parse a nomination."""
     return Nominated(frozenset(statement.votes), frozenset(statement.accepted))
@@ -272,12 +285,8 @@ class Nomination:
                 return
             if own is not None and (votes, accepted) == (len(own.votes), len(own.accepted)):
                 return
-            self._own = Nominate(
-                self._slot,
-                self._quorum_set,
-                tuple(sorted(self._votes)),
-                tuple(sorted(self._accepted)),
-            )
+            named = frozenset(self._votes), frozenset(self._accepted)
+            self._own = nomination_of(self._slot, self._quorum_set, *named)
             group = self.tally.group(self._own)
             self.tally.record(self._node, self._bit, group)
             self._promote(group.meaning)

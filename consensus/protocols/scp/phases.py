@@ -4,12 +4,16 @@ Source: Mazières 2015, section 6.2; the letters are those of `balloting`.
 """
 
 from enum import Enum, auto
+from functools import lru_cache
 
 from tclearn.crypto.digest import Digest
 
 from ...errors import InvariantError
 from ...statements import COUNTER_MAX, Ballot, BallotStatement, Confirm, Externalized, Prepare
 from .pledges import NO_BALLOT, aborts, covers, is_compatible
+
+_STATEMENTS_MAX = 1024
+"""The size of the cache of statements."""
 
 
 class Phase(Enum):
@@ -20,6 +24,7 @@ class Phase(Enum):
     EXTERNALIZE = auto()
 
 
+@lru_cache(_STATEMENTS_MAX)
 def statement_of(
     claim: tuple[int, Digest],
     phase: Phase,
@@ -29,7 +34,10 @@ def statement_of(
     h: Ballot | None,
     c: Ballot | None,
 ) -> BallotStatement:
-    """The statement of a node with this slot, quorum set, phase and ballots."""
+    """The statement of a node with this slot, quorum set, phase and ballots.
+
+    Nodes in the same state get the same object, which their receivers recognise by its identity.
+    """
     low, high = c.counter if c is not None else 0, h.counter if h is not None else 0
     match phase:
         case Phase.PREPARE:
