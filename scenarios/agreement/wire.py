@@ -32,6 +32,8 @@ class Parcel:
     """Bytes on the wire."""
     waiting: bool
     """Whether its sender waits for the decision of the slot."""
+    notable: bool
+    """Whether its receiver may have to show an event to a peer that lags."""
     bits: tuple[int, ...] = ()
     """The bit of each event, if all are verdicts and proposals: see `relays`."""
     mask: int = 0
@@ -89,25 +91,28 @@ class Catalogue:
         self._trust = trust
         self._signature_bytes = signature_bytes
         self._statements: dict[Statement, Statement] = {}
-        self._sizes: dict[tuple[int, Statement], int] = {}
-        self._entries: dict[Signed, tuple[Receive, int]] = {}
+        self._sizes: dict[tuple[int, int], int] = {}
+        self._entries: dict[tuple[NodeId, int], tuple[Receive, int]] = {}
 
     def entry(self, signed: Signed) -> tuple[Receive, int]:
         """The input that a signed statement is for its receivers, and its bytes on the wire."""
-        return self._entries.get(signed) or self._enter(*signed)
+        node, statement = signed
+        return self._entries.get((node, id(statement))) or self._enter(node, statement)
 
     def _enter(self, node: NodeId, statement: Statement) -> tuple[Receive, int]:
         if len(self._entries) >= _KEPT_MAX:
             for table in (self._statements, self._sizes, self._entries):
                 table.clear()
-        statement = self._statements.setdefault(statement, statement)
-        size = self._sizes.get((len(node), statement))  # a signer counts by its name's length alone
-        if size is None:
+        statement = self._statements.setdefault(statement, statement)  # which keeps its id taken
+        key, like = (node, id(statement)), (len(node), id(statement))
+        if like not in self._sizes:  # a signer counts by its name's length alone
             quorum_set = self._trust.digests[node]
-            size = statement_bytes((node, statement), quorum_set, self._signature_bytes)
-            self._sizes[len(node), statement] = size
-        found = self._entries[node, statement] = Receive(node, statement), size
-        return found
+            self._sizes[like] = statement_bytes(
+                (node, statement), quorum_set, self._signature_bytes
+            )
+        if key not in self._entries:
+            self._entries[key] = Receive(node, statement), self._sizes[like]
+        return self._entries[key]
 
 
 @lru_cache(maxsize=2)

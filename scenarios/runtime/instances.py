@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import natural
@@ -59,27 +59,35 @@ def configs_of(
     faults: Sequence[Fault], instances: Iterable[str], seed: int
 ) -> tuple[InstanceConfig, ...]:
     """Configure every instance from expanded faults; a twin crashes with its hospital."""
-    ordered = sorted(instances, key=natural)
+    ordered = tuple(sorted(instances, key=natural))
     of = {instance: hospital_of(instance) for instance in ordered}
     interposers: dict[str, Interposer] = {}
-    for instance in ordered if faults else ():
+    faulty = {hospital for fault in faults for hospital in fault.subjects}
+    for instance in (each for each in ordered if of[each] in faulty):
         found = interposer_of(faults, instance, ordered, seed)
         if found is not None:
             interposers[instance] = found
+    claiming = {liar: each for liar, each in interposers.items() if each.slices is not None}
+    crashes = [fault for fault in faults if isinstance(fault, Crash)]
     return tuple(
         InstanceConfig(
             instance,
-            tuple(peer for peer in ordered if of[peer] != of[instance]),
+            peers,
             interposers.get(instance),
-            tuple(_claimed(interposers, instance)) if interposers else (),
+            tuple(_claimed(claiming, instance)),
             tuple(
-                (fault.at_us, fault.recover_us)
-                for fault in faults
-                if isinstance(fault, Crash) and fault.hospital == of[instance]
+                (each.at_us, each.recover_us) for each in crashes if each.hospital == of[instance]
             ),
         )
-        for instance in ordered
+        for instance, peers in zip(ordered, _peers(ordered), strict=True)
     )
+
+
+@lru_cache(maxsize=4)  # the replications of a study have the same instances
+def _peers(instances: tuple[str, ...]) -> Sequence[tuple[str, ...]]:
+    """The instances of other hospitals, for each instance."""
+    of = {instance: hospital_of(instance) for instance in instances}
+    return [tuple(peer for peer in instances if of[peer] != of[each]) for each in instances]
 
 
 def _claimed(interposers: dict[str, Interposer], receiver: str) -> Iterable[QuorumSet]:

@@ -10,9 +10,8 @@ distribution (`tests/system/test_runtime_uniform_network.py`).
 """
 
 from bisect import bisect_right
-from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import compress
 from math import inf
 from typing import Any
@@ -90,7 +89,7 @@ class UniformNetwork:
         changes = {at for each in partitions for at in (each.start_us, each.heal_us) if at}
         self._changes_us = (*sorted(changes), inf)
         self._releases: dict[tuple[str, float], dict[str, int]] = {}
-        self._groups: list[tuple[str, _Group]] = []
+        self._groups: list[_Group] = []
 
     def connect(self, instance: str, receive: Target) -> None:
         """Let an instance (a hospital, or its twin) send and receive."""
@@ -137,16 +136,13 @@ class UniformNetwork:
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
         """Return the traffic so far, sorted by sender and receiver."""
-        found = {
-            (sender, receiver): Traffic(lost_count=count, held_count=-lane.held_and_lost[receiver])
-            for sender, lane in self._lanes.items()
-            for receiver, count in lane.lost.items()
-        }
-        for sender, group in self._groups:
+        found: dict[tuple[str, str], Traffic] = {}
+        for group in self._groups:
             count = group.message_count
-            for receiver, release in zip(group.receivers, group.releases, strict=True):
-                held, dropped = count * (release > _NEVER), count * (release == _NEVER)
-                sent, pair = Traffic(count, group.size_bytes, held, dropped), (sender, receiver)
+            for index, release in enumerate(group.releases):
+                lost, pair = group.lost.get(index, 0), (group.sender, group.receivers[index])
+                held, dropped = (count - lost) * (release > _NEVER), count * (release == _NEVER)
+                sent = Traffic(count, group.size_bytes, held, dropped, lost)
                 found[pair] = found[pair] + sent if pair in found else sent
         return dict(sorted(found.items()))
 
@@ -157,14 +153,14 @@ class UniformNetwork:
     def total(self) -> Traffic:
         """Return the traffic so far of all instances."""
         messages = size_bytes = held = dropped = lost = 0
-        for _, group in self._groups:
+        for group in self._groups:
             messages += group.message_count * len(group.receivers)
             size_bytes += group.size_bytes * len(group.receivers)
             held += group.message_count * group.held_count
             dropped += group.message_count * group.dropped_count
-        for lane in self._lanes.values() if self._loss else ():
-            held -= lane.held_and_lost.total()
-            lost += lane.lost.total()
+            for index, count in group.lost.items():
+                held -= count * (group.releases[index] > _NEVER)
+                lost += count
         return Traffic(messages, size_bytes, held, dropped, lost)
 
     def _group(self, lane: "_Lane", sender: str, receivers: tuple[str, ...]) -> "_Group":
@@ -180,9 +176,9 @@ class UniformNetwork:
         releases = tuple(map(self._releases[key].__getitem__, receivers))
         targets = tuple(map(self._targets.__getitem__, compress(receivers, releases)))
         held, dropped = len(targets) - releases.count(_AT_ONCE), len(receivers) - len(targets)
-        group = _Group(receivers, until_us, releases, targets, held, dropped)
+        group = _Group(sender, receivers, until_us, releases, targets, held, dropped)
         lane.groups[receivers] = group
-        self._groups.append((sender, group))
+        self._groups.append(group)
         return group
 
     def _release(self, here: str, there: str) -> int:
@@ -200,8 +196,7 @@ class UniformNetwork:
         releases = list(group.releases)
         for index, chance in enumerate(lane.chances(len(delays)) if self._loss else ()):
             if chance < self._loss and releases[index] != _NEVER:
-                lane.lost[group.receivers[index]] += 1
-                lane.held_and_lost[group.receivers[index]] += releases[index] != _AT_ONCE
+                group.lost[index] = group.lost.get(index, 0) + 1
                 releases[index] = _NEVER
         return map(self._targets.__getitem__, compress(group.receivers, releases)), [
             delay_us if release == _AT_ONCE else release - now_us + delay_us
@@ -214,6 +209,7 @@ class UniformNetwork:
 class _Group:
     """The receivers of a broadcast while no partition changes, and the messages sent to them."""
 
+    sender: str = ""
     receivers: tuple[str, ...] = ()
     until_us: float = 0
     """The next change of a partition."""
@@ -227,6 +223,8 @@ class _Group:
     """Receivers whose messages a partition drops."""
     message_count: int = 0
     size_bytes: int = 0
+    lost: dict[int, int] = field(default_factory=dict)
+    """Messages lost at random, by the receiver's position."""
 
 
 class _Lane:
@@ -236,10 +234,6 @@ class _Lane:
         self.group = _Group()
         """The group of the last message."""
         self.groups: dict[tuple[str, ...], _Group] = {}
-        self.lost: Counter[str] = Counter()
-        """Messages lost at random, by receiver."""
-        self.held_and_lost: Counter[str] = Counter()
-        """Those of them that a group has counted as held."""
         self._latency = latency
         self._blocks = blocks
         self._generator = lane_stream(seed, sender)
