@@ -5,7 +5,7 @@ the model or update that travels with it.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
@@ -136,17 +136,13 @@ class StatementMessage(WireMessage):
     """Statements of others that this one rests on; the receiver processes them first."""
     again: bool = False
     """Whether it was sent before: its sender waits, and may have missed the decision."""
-    slot: int = field(init=False)
-    """The slot of the statement."""
-    label: tuple[str, NodeId] = field(init=False)
-    """Kind and author in the trace."""
 
     discloses = Disclosure.DRAFT
 
-    def __post_init__(self) -> None:
-        statement = self.signed.statement  # each of n receivers asks for these
-        object.__setattr__(self, "slot", statement.slot)
-        object.__setattr__(self, "label", (kind_of(statement), self.signed.node))
+    @property
+    def slot(self) -> int:
+        """The slot it belongs to."""
+        return self.signed.statement.slot
 
     @property
     def author(self) -> NodeId:
@@ -178,6 +174,11 @@ class StatementMessage(WireMessage):
         model = len(draft.file)
         sizes = {Purpose.MODEL: model, Purpose.PROOF: sum(map(len, draft.files)) - model}
         return {purpose: size for purpose, size in sizes.items() if size}
+
+    @property
+    def label(self) -> tuple[str, NodeId]:
+        """Kind and author in the trace."""
+        return kind_of(self.signed.statement), self.signed.node
 
     def checks(self, height: int) -> Checks:
         """Every statement, and the updates and proofs of a draft."""
