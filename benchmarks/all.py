@@ -1,24 +1,31 @@
-"""The main speed figures as one table, next to those of an earlier checkout and of peers.
+"""The main speed figures as one table, next to those of an earlier version and of peers.
 
-    git worktree add ../a3abdcc a3abdcc
-    python -m benchmarks.all --quick --baseline ../a3abdcc [--byzfl FOLDER] [--flower FOLDER]
+    python -m benchmarks.all --quick [--baseline REVISION] [--byzfl FOLDER] [--flower FOLDER]
 
-Both checkouts run each workload in turn, with this interpreter and its libraries. Times are CPU
-times. `benchmarks.training` says how to install the peers.
+Both versions run each workload in turn, with this interpreter and its libraries. Times are CPU
+times, the least of several where a workload is repeated. `benchmarks.training` says how to install
+the peers.
 """
 
 import argparse
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from .checkout import ROOT, existing_folder, megabytes, python, tclearn, write_scenario
+from ruamel.yaml import YAML
+
+from .checkout import ROOT, checked_out, existing_folder, megabytes, python, tclearn, write_scenario
 
 PAGE: Final = ROOT / "docs" / "performance.md"
+RELEASE: Final = "a3abdcc"
+"""Release 0.1.0, the default baseline."""
+REPEATS: Final = 5
+LONG: Final = frozenset({"wide", "ed25519", "long", "table"})
+"""The workloads that are measured once."""
 MASKED: Final = {
     "protocol": {"name": "scp"},
     "training": {"scheme": "fedavg"},
@@ -40,9 +47,20 @@ Figures = Iterator[tuple[str, float, str]]
 Workload = Callable[[Path], Figures]
 
 
-def command(words: str, repeats: int, checkout: Path) -> Figures:
-    """The fastest of several calls, imports included."""
-    yield f"`{words}`", min(tclearn(checkout, *words.split()).cpu_s for _ in range(repeats)), "s"
+def command(words: str, checkout: Path) -> Figures:
+    """One call, imports included."""
+    yield f"`{words}`", tclearn(checkout, *words.split()).cpu_s, "s"
+
+
+def unproven_quickstart(checkout: Path) -> Figures:
+    """The quickstart as release 0.1.0 had it, so that both versions do the same work."""
+    keys = YAML(typ="safe").load(ROOT / "scenarios" / "scenario" / "library" / "quickstart.yaml")
+    del keys["proof"]
+    keys["faults"][0]["hospital"] = f"hospital-{keys['hospitals']}"
+    with TemporaryDirectory() as folder:
+        path = Path(folder, "quickstart.yaml")
+        path.write_text(json.dumps(keys))
+        yield "the same without proofs", tclearn(checkout, "run", path).cpu_s, "s"
 
 
 def study(checkout: Path) -> Figures:
@@ -94,17 +112,17 @@ def table_check(rows: int, checkout: Path) -> Figures:
 def workloads(*, quick: bool) -> Mapping[str, Workload]:
     """The workloads, by their names in ``--only``."""
     wide = (20, 5) if quick else (100, 10)
-    repeats = 1 if quick else 3
     return {
-        "list": partial(command, "list", repeats),
-        "show": partial(command, "show quickstart", repeats),
-        "schema": partial(command, "schema", repeats),
-        "doctor": partial(command, "doctor", repeats),
-        "quickstart": partial(command, "run quickstart", repeats),
+        "list": partial(command, "list"),
+        "show": partial(command, "show quickstart"),
+        "schema": partial(command, "schema"),
+        "doctor": partial(command, "doctor"),
+        "quickstart": partial(command, "run quickstart"),
+        "unproven": unproven_quickstart,
         "study": study,
-        "scp-16": partial(replication, "split", 16, 30 * repeats),
-        "scp-64": partial(replication, "equivocate", 64, 2 * repeats),
-        "round": partial(full_round, 4 * repeats - 1),
+        "scp-16": partial(replication, "split", 16, 50),
+        "scp-64": partial(replication, "equivocate", 64, 2),
+        "round": partial(full_round, 3),
         "wide": partial(coalition, *wide, "majority", {}),
         "ed25519": partial(coalition, *wide, "majority, Ed25519", {"signature": "Ed25519"}),
         "long": partial(coalition, 5, 50 if quick else 1_000, "majority", {}),
@@ -113,20 +131,26 @@ def workloads(*, quick: bool) -> Mapping[str, Workload]:
     }
 
 
-def rows_of(workload: Workload, baseline: Path | None) -> Iterator[str]:
-    """Measure a workload in this checkout and in the baseline."""
-    before = {name: value for name, value, _ in workload(baseline)} if baseline else {}
-    for name, value, unit in workload(ROOT):
-        row = f"| {name} | {_rounded(value)} {unit} |"
-        if baseline:
-            row += f" {_rounded(before[name])} {unit} | {value / before[name]:.2f} |"
-        yield row
+def rows_of(workload: Workload, checkouts: Sequence[Path], repeats: int) -> Iterator[str]:
+    """Measure a workload in this checkout and in the baseline, if there is one.
+
+    They alternate, so that both meet the same load on the machine.
+    """
+    found: dict[tuple[str, str], dict[Path, float]] = {}
+    for checkout in repeats * [*checkouts]:
+        for name, value, unit in workload(checkout):
+            least = found.setdefault((name, unit), {})
+            least[checkout] = min(value, least.get(checkout, value))
+    for (name, unit), least in found.items():
+        ours, *before = least.values()
+        cells = [f"{_rounded(each)} {unit}" for each in (ours, *before)]
+        yield f"| {' | '.join([name, *cells, *(f'{ours / each:.2f}' for each in before)])} |"
 
 
-def tables(options: argparse.Namespace) -> Iterator[tuple[str, str]]:
+def tables(options: argparse.Namespace, baseline: Path | None) -> Iterator[tuple[str, str]]:
     """Yield lines of Markdown as they are measured, each with the name of its table."""
-    baseline = options.baseline
-    for checkout in filter(None, (ROOT, baseline)):
+    checkouts = [ROOT, *filter(None, [baseline])]
+    for checkout in checkouts:
         packages = (
             checkout / name for name in ("consensus", "crypto", "fl", "ledger", "scenarios")
         )
@@ -135,7 +159,8 @@ def tables(options: argparse.Namespace) -> Iterator[tuple[str, str]]:
     yield "workloads", f"| {' | '.join(columns)} |\n|{'---|' * len(columns)}"
     for name, workload in workloads(quick=options.quick).items():
         if not options.only or name in options.only:
-            yield from (("workloads", row) for row in rows_of(workload, baseline))
+            repeats = 1 if options.quick or name in LONG else REPEATS
+            yield from (("workloads", row) for row in rows_of(workload, checkouts, repeats))
     peers = [f"--{name}={path}" for name in ("byzfl", "flower") if (path := vars(options)[name])]
     if options.byzfl:
         words = "-m", "benchmarks.learning_speed", "--only=aggregation", peers[0]
@@ -161,7 +186,7 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--quick", action="store_true", help="smaller runs, each measured once")
-    parser.add_argument("--baseline", type=existing_folder, help="a checkout of a3abdcc or later")
+    parser.add_argument("--baseline", default=RELEASE, help="a revision or a checkout, or 'none'")
     parser.add_argument("--byzfl", type=existing_folder, help="where ByzFL is installed")
     parser.add_argument("--flower", type=existing_folder, help="where Flower is installed")
     parser.add_argument("--only", nargs="+", choices=workloads(quick=True), help="these workloads")
@@ -170,9 +195,10 @@ def main() -> None:
     if options.write and options.only:
         parser.error("--write replaces the whole table; leave out --only")
     measured: dict[str, list[str]] = {}
-    for name, line in tables(options):
-        print(line, flush=True)
-        measured.setdefault(name, []).append(line)
+    with checked_out(options.baseline) as baseline:
+        for name, line in tables(options, baseline):
+            print(line, flush=True)
+            measured.setdefault(name, []).append(line)
     if options.write:
         for name, lines in measured.items():
             PAGE.write_text(with_table(PAGE.read_text("utf-8"), name, "\n".join(lines)), "utf-8")

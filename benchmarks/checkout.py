@@ -1,12 +1,15 @@
 """Runs commands with the sources of a checkout, and measures what they use."""
 
 import argparse
+import io
 import json
 import os
 import random
 import subprocess
 import sys
-from collections.abc import Mapping
+import tarfile
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -48,6 +51,22 @@ def python(checkout: Path, *words: str | Path) -> Usage:
 def tclearn(checkout: Path, *words: str | Path) -> Usage:
     """Run a command of tclearn."""
     return python(checkout, "-c", "import tclearn; tclearn.main()", *words)
+
+
+@contextmanager
+def checked_out(revision: str) -> Iterator[Path | None]:
+    """The sources of a revision, in a temporary folder. A folder stays as it is; `none` is None."""
+    if revision == "none" or Path(revision).is_dir():
+        yield None if revision == "none" else Path(revision).resolve()
+        return
+    words = ["git", "-C", str(ROOT), "archive", "--end-of-options", revision]
+    done = subprocess.run(words, capture_output=True, check=False)
+    if done.returncode:
+        sys.exit(f"{revision} is no folder and no revision of this clone; try --baseline none")
+    with TemporaryDirectory() as parent, tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
+        folder = Path(parent, revision.replace("/", "-"))
+        archive.extractall(folder, filter="data")
+        yield folder
 
 
 def write_scenario(folder: Path, keys: Mapping[str, object], rows: int = 6_000) -> Path:
