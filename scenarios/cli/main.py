@@ -28,6 +28,8 @@ def main() -> Never:
     """Run the command line and exit."""
     _handle(_end)
     collect_rarely()
+    # Our matrices are too small for numpy's threads, and each would spin for 0.1 s as it starts.
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     _silence_libraries()
     try:
         _open_standard_streams()

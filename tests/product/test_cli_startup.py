@@ -33,6 +33,20 @@ tclearn.main()
     assert output.splitlines()[-1] == f"{THRESHOLDS[0]} True"
 
 
+@pytest.mark.parametrize(("given", "expected"), [(None, "1"), ("3", "3")])
+def test_the_command_gives_numpy_one_thread_unless_told_otherwise(monkeypatch, given, expected):
+    monkeypatch.delenv("OPENBLAS_NUM_THREADS", raising=False)
+    if given:
+        monkeypatch.setenv("OPENBLAS_NUM_THREADS", given)
+    code = """
+import atexit, os, sys, tclearn
+atexit.register(lambda: print(os.environ["OPENBLAS_NUM_THREADS"], "numpy" in sys.modules))
+tclearn.main()
+"""
+    output = subprocess.check_output([sys.executable, "-c", code, "--version"], text=True)
+    assert output.splitlines()[-1] == f"{expected} False"
+
+
 def test_the_quick_doctor_loads_no_library_and_says_so(tmp_path, monkeypatch):
     (tmp_path / "simpy.py").write_text("raise ImportError('broken')")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
