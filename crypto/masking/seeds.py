@@ -15,6 +15,7 @@ Source: RFC 5869 for HKDF-Expand; RFC 9162 for the trees.
 import hmac
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 
 from ..digest import Digest
 from ..encoding import Value, encode
@@ -23,6 +24,8 @@ from ..merkle import inclusion_proof, leaf_hash, merkle_root, verify_inclusion
 from ..stretch import SEED_SIZE, stretched
 
 _SEEDS_LABEL = "tclearn/mask-seeds/v1"
+_PAIRS_MAX = 1024
+"""The size of the caches: in a simulation, one process computes the tree for both members."""
 
 
 def derived(secret: bytes, label: str, *parts: Value) -> bytes:
@@ -46,11 +49,13 @@ def slot_seeds(root: bytes, slot_count: int) -> Sequence[bytes]:
     return [stream[start : start + SEED_SIZE] for start in range(0, len(stream), SEED_SIZE)]
 
 
+@lru_cache(_PAIRS_MAX)
 def seed_commitment(root: bytes, slot_count: int) -> Digest:
     """Return the commitment of both members of a pair, made before its first slot."""
     return merkle_root([leaf_hash(seed) for seed in slot_seeds(root, slot_count)])
 
 
+@lru_cache(_PAIRS_MAX)
 def open_seed(root: bytes, slot: int, slot_count: int) -> SeedOpening:
     """Return the seed of a slot in the form in which it is revealed."""
     seeds = slot_seeds(root, slot_count)

@@ -7,7 +7,6 @@ the salts of the one before. Source: docs/records.md.
 """
 
 import json
-import os
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -43,14 +42,7 @@ class RecordList:
 def write_private(file: Path, content: bytes, *, durable: bool = False) -> None:
     """Replace a file in a folder that only its owner can read, and sync it if `durable`."""
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    if durable:
-        replace_file(file, content, mode=0o600)
-        return
-    aside = file.with_suffix(".new")
-    aside.unlink(missing_ok=True)
-    with os.fdopen(os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as stream:
-        stream.write(content)
-    aside.replace(file)
+    replace_file(file, content, mode=0o600, durable=durable)
 
 
 def encode_record_list(listed: RecordList) -> bytes:
