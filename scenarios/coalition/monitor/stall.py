@@ -42,7 +42,7 @@ class StallDetector:
         if next_us <= self._turn_us:
             return False
         self._quiet_count += 1
-        self._turn_us = self._clock.horizon_us
+        self._turn_us = max(next_us, self._clock.horizon_us)
         return self._quiet_count > self._instance_count + 2 + _more_turns(self._loss())
 
 
