@@ -194,7 +194,8 @@ def on_the_wire(value: object) -> Value:
     if isinstance(value, Format):
         return value.number
     if is_dataclass(value) and not isinstance(value, type):
-        parts = {each.name: on_the_wire(getattr(value, each.name)) for each in fields(value)}
+        given = (each.name for each in fields(value) if each.init)  # the others are caches
+        parts = {name: on_the_wire(getattr(value, name)) for name in given}
         return {KIND: type(value).__name__, **parts}
     if isinstance(value, Enum):
         return str(value.value)

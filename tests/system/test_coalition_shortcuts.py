@@ -13,10 +13,12 @@ from tclearn.fl.candidate import claim_for
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.validate import Measured, Reason, evaluate, measure
 from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.block import core_bytes
 from tclearn.ledger.format.norm import check_total
 from tclearn.ledger.storage.guards import ConflictError, SignState
 from tclearn.scenarios.coalition.founding import found
 from tclearn.scenarios.coalition.learning.judge import FIRST_BAR, Judge
+from tclearn.scenarios.runs.wiretap import on_the_wire
 from tclearn.scenarios.runtime.trace import json_line
 from tclearn.scenarios.scenario.load import parse
 from tests.core.forge import committed, small_rule, sum_of
@@ -68,6 +70,13 @@ def test_remembered_scores_are_those_of_their_own_model():
         assert (bar.best_global_ppm, bar.last_global_ppm, bar.last_local_ppm) == (7, on_g, on_l)
         seen.add(on_l)
     assert len(seen) > 1
+
+
+def test_the_cached_bytes_of_a_core_are_not_sent():
+    core = replace(found(parse(QUICK, "quick.yaml")).genesis.core, body=None)
+    before = on_the_wire(core)
+    assert core_bytes(core) is core.stored
+    assert on_the_wire(core) == before
 
 
 def test_a_total_that_was_checked_opens_no_other_commitments():
