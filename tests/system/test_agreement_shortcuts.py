@@ -1,5 +1,7 @@
 """The shortcuts of trials give the results of the plain code."""
 
+import os
+import random
 from dataclasses import replace
 
 import pytest
@@ -12,8 +14,9 @@ from tclearn.scenarios.agreement import wire
 from tclearn.scenarios.agreement.nodes import trust_of
 from tclearn.scenarios.agreement.relays import Relays
 from tclearn.scenarios.agreement.run import run_events
-from tclearn.scenarios.agreement.trial import Trial, Verdicts
+from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial, Verdicts
 from tclearn.scenarios.agreement.values import values_of
+from tclearn.scenarios.scenario.network import NetworkSection
 from tests.system.trials import MINUTE_US, coalition, faults, names
 
 VALUES = values_of(1).known
@@ -42,6 +45,44 @@ def test_skipping_relayed_verdicts_changes_no_outcome(protocol, more):
     for seed in range(4):
         trial = replace(with_relays(protocol, seed, MORE[more]), slots=2)
         assert run_events(trial) == traced(trial)
+
+
+def test_a_host_that_adopted_the_last_slot_skips_none_of_its_statements():
+    latency = {"distribution": "empirical", "delays": ["10 ms", "20 ms", "60 ms"]}
+    lossy = NetworkSection.model_validate(
+        {"latency": latency, "loss": "30 %", "retransmit": "never"}
+    )
+    for seed in range(60):
+        trial = Trial(coalition(7), "authority", lossy, seed=seed, slots=2, mode="judged")
+        assert run_events(trial) == traced(trial), seed
+
+
+def some_trial(chance):
+    """Liars, crashes, partitions and losses at random, over up to three slots."""
+    count = chance.choice([4, 5, 7, 10])
+    crash = {"kind": "crash", "at": f"{chance.randint(1, 6000)} ms", "recover": "7 s"}
+    kinds = [{"kind": "equivocate"}, {"kind": "twin"}, {"kind": "silence"}, crash]
+    faulty, cut = chance.sample(names(count), chance.randint(0, 3)), chance.sample(names(count), 4)
+    said = [{**chance.choice(kinds), "hospital": each} for each in faulty]
+    if chance.random() < 0.6:
+        heal, drop = chance.choice(["never", "300 ms", "6 s"]), chance.random() < 0.5
+        said.append({"kind": "partition", "groups": [cut[:2], cut[2:]], "heal": heal, "drop": drop})
+    loss = {"loss": chance.choice(["0 %", "20 %"]), "retransmit": "never"}
+    trial = Trial(coalition(count), chance.choice(PROTOCOLS), NetworkSection.model_validate(loss))
+    return replace(
+        trial,
+        faults=faults(*said),
+        slots=chance.randint(1, 3),
+        time_limit_us=MINUTE_US // 2,
+        mode="judged",
+        verdicts=Verdicts(chance.choice([1_000_000, 600_000]), 0),
+    )
+
+
+def test_a_random_trial_ends_as_it_does_without_shortcuts():
+    for seed in range(5000 if os.environ.get("TCLEARN_CAMPAIGN") else 100):
+        trial = replace(some_trial(random.Random(seed)), seed=seed)
+        assert run_events(trial) == traced(trial), seed
 
 
 def test_relayed_verdicts_are_skipped(monkeypatch):

@@ -10,6 +10,7 @@ from tclearn.scenarios.agreement.minimise import trace_lines
 from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial
 from tclearn.scenarios.errors import SimulationError
 from tclearn.scenarios.runtime.clock import Clock
+from tclearn.scenarios.runtime.network import Traffic
 from tclearn.scenarios.runtime.network.cuts import Disturbances, disturbances_of
 from tclearn.scenarios.runtime.network.uniform import UniformNetwork, serves
 from tclearn.scenarios.scenario.network import NetworkSection
@@ -114,3 +115,29 @@ def test_nobody_is_connected_twice() -> None:
     network.connect(names(1)[0], lambda *_: None)
     with pytest.raises(SimulationError, match="not connected: 'h01'"):
         network.connect(names(1)[0], lambda *_: None)
+
+
+@pytest.mark.parametrize("loss", ["0 %", "30 %"])
+def test_the_counts_of_traffic_are_what_became_of_the_messages(loss):
+    section = NetworkSection.model_validate({**CONSTANT, "loss": loss, "retransmit": "never"})
+    cuts = faults(
+        {"kind": "partition", "groups": [["h01"], ["h02"]], "start": "100 ms", "heal": "1 s"},
+        {"kind": "partition", "groups": [["h01"], ["h03"]], "heal": "200 ms", "drop": True},
+    )
+    clock, delays = Clock(), {name: [] for name in names(4)}
+    network = UniformNetwork(clock, section, cuts, 1)
+    for name, seen in delays.items():
+        network.connect(name, lambda _, sent_us, seen=seen: seen.append(clock.now_us - sent_us))
+    receivers = tuple(names(4)[1:])
+    for time_us in range(0, 1_500_000, 10_000):
+        clock.call(time_us, network.broadcast, "h01", receivers, time_us, 7)
+    clock.play()
+    traffic = network.traffic()
+    for name in receivers:
+        sent, arrived = traffic["h01", name], delays[name]
+        assert (sent.message_count, sent.size_bytes) == (150, 7 * 150)
+        assert sent.dropped_count == (20 if name == "h03" else 0)
+        assert sent.lost_count == 150 - sent.dropped_count - len(arrived)
+        assert sent.held_count == sum(each > 20_000 for each in arrived)
+        assert (sent.lost_count > 0, sent.held_count > 0) == (loss != "0 %", name == "h02")
+    assert network.total() == sum(traffic.values(), start=Traffic())
