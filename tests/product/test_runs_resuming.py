@@ -1,5 +1,6 @@
 """A run that was stopped goes on and says in the end what it would have said without the stop."""
 
+import json
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -7,6 +8,8 @@ from typing import Any
 
 import pytest
 
+import tclearn
+from tclearn.ledger.audit import Judgement
 from tclearn.ledger.errors import StoreError
 from tclearn.scenarios.runs.results import RunResult
 from tclearn.scenarios.runs.running import resume, run
@@ -58,6 +61,29 @@ def test_a_resumed_screening_says_what_an_unbroken_one_says(tmp_path: Path) -> N
     assert said(resumed) == said(whole)
     assert read_summary(tmp_path / "cut") == resumed.facts
     assert resumed.facts.resumed_at == (2,)
+
+
+def test_a_run_is_resumed_after_a_power_failure_that_spoiled_its_last_writes(
+    tmp_path: Path,
+) -> None:
+    settings = ("rounds=6", "signature=Ed25519", "ledger={barrier_every: 4, checkpoint_every: 1}")
+    scenario = load("honest", settings)
+    whole = run(scenario, tmp_path / "whole")
+    stopped_after(tmp_path / "cut", scenario, events=2400)
+    flushed = json.loads((tmp_path / "cut" / "barrier.json").read_bytes())["segments"]
+    for name, size in flushed.items():
+        segment = tmp_path / "cut" / "ledger" / name
+        content = segment.read_bytes()
+        assert len(content) > size + 100
+        segment.write_bytes(content[:size] + bytes(100) + content[size + 100 :])
+        for note in ("checkpoint", "checkpoints/00000006.note"):
+            (segment.parent / note).write_bytes(b"")
+    resumed = resume(tmp_path / "cut").facts
+    assert (resumed.chain_head, resumed.trace_digest) == (
+        whole.facts.chain_head,
+        whole.facts.trace_digest,
+    )
+    assert tclearn.audit(tmp_path / "cut").judgement is Judgement.VALID
 
 
 def test_a_resume_that_fails_says_so_and_can_be_tried_again(tmp_path: Path) -> None:
