@@ -12,6 +12,7 @@ import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
+from math import inf
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
@@ -136,15 +137,15 @@ def rows_of(workload: Workload, checkouts: Sequence[Path], repeats: int) -> Iter
 
     They alternate, so that both meet the same load on the machine.
     """
-    found: dict[tuple[str, str], dict[Path, float]] = {}
-    for checkout in repeats * [*checkouts]:
+    found: dict[tuple[str, str], list[float]] = {}
+    for side, checkout in repeats * [*enumerate(checkouts)]:
         for name, value, unit in workload(checkout):
-            least = found.setdefault((name, unit), {})
-            least[checkout] = min(value, least.get(checkout, value))
+            least = found.setdefault((name, unit), len(checkouts) * [inf])
+            least[side] = min(least[side], value)
     for (name, unit), least in found.items():
-        ours, *before = least.values()
-        cells = [f"{_rounded(each)} {unit}" for each in (ours, *before)]
-        yield f"| {' | '.join([name, *cells, *(f'{ours / each:.2f}' for each in before)])} |"
+        cells = [f"{_rounded(each)} {unit}" for each in least]
+        ratios = [f"{least[0] / each:.2f}" for each in least[1:]]
+        yield f"| {' | '.join([name, *cells, *ratios])} |"
 
 
 def tables(options: argparse.Namespace, baseline: Path | None) -> Iterator[tuple[str, str]]:

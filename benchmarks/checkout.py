@@ -56,8 +56,11 @@ def tclearn(checkout: Path, *words: str | Path) -> Usage:
 @contextmanager
 def checked_out(revision: str) -> Iterator[Path | None]:
     """The sources of a revision, in a temporary folder. A folder stays as it is; `none` is None."""
-    if revision == "none" or Path(revision).is_dir():
-        yield None if revision == "none" else Path(revision).resolve()
+    if revision == "none":
+        yield None
+        return
+    if Path(revision).is_dir():
+        yield Path(revision).resolve()
         return
     words = ["git", "-C", str(ROOT), "archive", "--end-of-options", revision]
     done = subprocess.run(words, capture_output=True, check=False)
