@@ -16,7 +16,6 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import decode, encode
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.errors import StoreError, Violation
-from tclearn.ledger.format import versions
 from tclearn.ledger.format.block import (
     Block,
     RecordType,
@@ -182,23 +181,25 @@ def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
         decode_block(_relabelled(Forge(), version=4, **later))
 
 
-def test_a_ledger_of_another_draft_is_valid_or_not_judged_at_all(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("mark", ["another", "a6157697b80ae6f6"])
+def test_a_broken_ledger_is_judged_with_the_mark_of_the_release_alone(
+    tmp_path: Path, mark: str
 ) -> None:
     forge = Forge(round_count=1)
     genesis = forge.founding.body
     assert isinstance(genesis, Genesis)
-    forge.founded = founding_core(replace(genesis, unreleased="another"))
+    forge.founded = founding_core(replace(genesis, unreleased=mark))
     blocks = forge.blocks()
     run = whole(tmp_path, forge, blocks)
     for number in range(2):
         put_blob(run, model_bytes(number))
     assert audit_run(run).judgement is Judgement.VALID
     write_segment(run / "ledger" / "h2", [encode_block(each) for each in (blocks[0], blocks[2])])
-    with pytest.raises(StoreError, match="its format is a draft, written by an unreleased version"):
-        audit_run(run)
-    monkeypatch.setattr(versions, "UNRELEASED", "another")
-    assert audit_run(run).judgement is Judgement.INVALID
+    if mark == "another":
+        with pytest.raises(StoreError, match="its format is a draft, written by an unreleased"):
+            audit_run(run)
+    else:
+        assert audit_run(run).judgement is Judgement.INVALID
 
 
 def test_a_record_of_another_format_than_its_genesis_is_a_finding() -> None:

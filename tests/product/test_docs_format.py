@@ -25,7 +25,7 @@ import pytest
 
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.audit.finding import AuditReport
-from tclearn.ledger.format.versions import CURRENT, FORMATS, v5
+from tclearn.ledger.format.versions import CURRENT, FORMATS
 from tclearn.ledger.storage.blobs import BlobStore
 from tests.core.forge import Forge, model_bytes, small_rule
 from tests.places import ROOT
@@ -788,8 +788,6 @@ def test_the_evidence_of_two_updates_follows_from_the_page() -> None:
 def test_the_vectors_are_what_the_code_makes() -> None:
     made = json.loads(json.dumps(make.document()))
     assert made == VECTORS, "run: python -m tests.vectors.make"
-    draft = make.draft_of(make.FORMAT.read_text("utf-8"))
-    assert v5.UNRELEASED in (None, draft), "run: python -m tests.vectors.make"
 
 
 def test_the_page_lists_every_code_of_the_ledger_and_no_other() -> None:

@@ -171,7 +171,6 @@ def test_the_bytes_of_a_released_format_never_change(stored):
     number = decode(bytes.fromhex(vectors["records"][0]["core"]))["version"]
     assert number in versions.FORMATS
     if number == versions.CURRENT.number:
-        assert versions.UNRELEASED is None
         assert json.loads(make.FORMAT.read_bytes()) == vectors, "changed bytes need a new format"
     for each in vectors["records"]:
         seal = {"proposal": None, "attestations": [], "verdicts": [], "votes": []}

@@ -18,7 +18,7 @@ from importlib import import_module
 from io import StringIO
 from pathlib import Path
 from pkgutil import resolve_name
-from typing import Any
+from typing import Any, NewType
 
 import typer
 
@@ -94,7 +94,8 @@ def python_names(imports: list[str]) -> Iterator[str]:
     for each in imports:
         value = resolve_name(each)
         yield f"import {each}"
-        if callable(value) and not (isinstance(value, type) and issubclass(value, Exception)):
+        is_error = isinstance(value, type) and issubclass(value, Exception)
+        if callable(value) and not is_error and not isinstance(value, NewType):
             yield from _arguments(each, value)
         if folder := _OPENS.get(each.partition(":")[2]):
             yield from _attributes(f"{each}()", value(folder))

@@ -26,7 +26,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tclearn import __version__
-from tclearn.ledger.format import versions
 from tests.places import ROOT
 
 HERE = Path(__file__).parent
@@ -53,7 +52,8 @@ def public_imports(checkout: Path) -> list[str]:
         *checkout.glob("docs/**/*"),
         *checkout.glob("examples/**/*"),
     ):
-        if path.suffix in (".md", ".py", ".ipynb"):
+        is_tool = path.suffix == ".py" and path.is_relative_to(checkout / "docs")
+        if path.suffix in (".md", ".py", ".ipynb") and not is_tool:
             for module, names in IMPORT.findall(path.read_text("utf-8")):
                 found |= {f"{module}:{name}" for name in re.findall(r"(?:^|[(,])\s*(\w+)", names)}
     for path in (*checkout.glob("tclearn.py"), *checkout.glob("tclearn/*.py")):
@@ -101,11 +101,6 @@ def _anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo:
 def release() -> None:
     """Record HEAD as the present version, commit the record and tag it."""
     tag = f"v{__version__}"
-    if versions.UNRELEASED is not None:
-        sys.exit(
-            f"ledger format {versions.CURRENT.number} is still a draft: set UNRELEASED = None in "
-            f"ledger/format/versions/v{versions.CURRENT.number}.py, pass the tests and commit"
-        )
     if git("status", "--porcelain"):
         sys.exit("the working tree has changes: commit them first")
     if git("tag", "--list", tag):

@@ -75,7 +75,6 @@ from tclearn.ledger.format.notice import (
 from tclearn.ledger.format.record import frame
 from tclearn.ledger.format.seal import Seal
 from tclearn.ledger.format.statement import STATEMENT
-from tclearn.ledger.format.versions import v5
 from tclearn.ledger.format.versions.format import Format
 from tclearn.ledger.state import ChainState
 from tests.core.forge import ROW_COUNT, Forge, grow, model_bytes, model_file, small_rule, start
@@ -83,7 +82,6 @@ from tests.core.forge import ROW_COUNT, Forge, grow, model_bytes, model_file, sm
 HERE = Path(__file__).parent
 FORMAT = HERE / "format.json"
 """Everything that is deterministic."""
-DRAFT = Path(v5.__file__)
 """Where the draft of the format has its name."""
 SEGMENT = HERE / "segment.seg"
 """A whole ledger, one record of each type, made once."""
@@ -482,21 +480,13 @@ def _labelled() -> Digest:
     return digest("tclearn/test/v1", [1])
 
 
-def draft_of(written: str) -> str:
-    """What tells a draft of the format apart: the beginning of the digest of its vectors."""
-    return sha256(written.encode()).hex()[:16]
-
-
 def main() -> None:
-    """Write the vectors, and the name of the draft that they show."""
+    """Write the vectors."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--segment", action="store_true", help="make segment.seg anew")
     options = parser.parse_args()
     written = json.dumps(document(), indent=1) + "\n"
     FORMAT.write_text(written, encoding="utf-8")
-    if v5.UNRELEASED is not None:
-        source = DRAFT.read_text(encoding="utf-8")
-        DRAFT.write_text(source.replace(v5.UNRELEASED, draft_of(written)), encoding="utf-8")
     if options.segment or not SEGMENT.exists():
         framed = (frame(encode_block(block)) for block in blocks(Forge(round_count=ROUNDS)))
         SEGMENT.write_bytes(b"".join(framed))

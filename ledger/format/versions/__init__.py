@@ -6,7 +6,7 @@ its predecessor in the new terms.
 
     v1   tclearn 0.1.0, commit 3c210e3
     v4   tclearn 0.1.0, commit a3abdcc
-    v5   what is written now
+    v5   tclearn 0.2.0, commit 2fae1ed4; what is written now
 
 Formats 2 and 3 were never released. Source: docs/ledger-format.md, versions.
 """
@@ -18,7 +18,7 @@ from ...errors import Violation
 from .format import Format
 from .v1 import FORMAT_1
 from .v4 import FORMAT_4
-from .v5 import FORMAT_5, UNRELEASED
+from .v5 import FORMAT_5, RELEASE_MARK
 
 CURRENT = FORMAT_5
 """The format that is written."""
@@ -47,19 +47,19 @@ def format_of(core: Mapping[str, Any]) -> Format:
     raise Violation("BAD_VERSION", expected, _writer(number, core))
 
 
-def is_ours(unreleased: str | None) -> bool:
-    """Whether this tclearn can judge a ledger: one of a released format, or of its own draft."""
-    return unreleased in (None, UNRELEASED)
+def is_released(unreleased: str | None) -> bool:
+    """Whether a genesis with this mark is of a released format, which this tclearn can judge."""
+    return unreleased in (None, RELEASE_MARK)
 
 
 def check_draft(core: Any) -> None:
-    """Say whose it is if the map of a genesis that cannot be read is of another draft.
+    """Say whose it is if the map of a genesis that cannot be read is of a draft.
 
     Raises:
         Violation: ``BAD_VERSION``.
     """
     body = core.get("body") if type(core) is dict else None
-    if type(body) is dict and not is_ours(body.get("unreleased")):
+    if type(body) is dict and not is_released(body.get("unreleased")):
         raise Violation("BAD_VERSION", "a released format", OTHER_DRAFT)
 
 

@@ -1,11 +1,11 @@
-"""Format 5, the current one. Its bytes may change until it is released."""
+"""Format 5, which tclearn 0.2.0 wrote at commit 2fae1ed4."""
 
 from typing import Final
 
 from .format import Format
 
-UNRELEASED: Final[str | None] = "a6157697b80ae6f6"
-"""Distinguishes the drafts of this format. It is in every genesis, and changes with the bytes of
-`tests/vectors/format.json`, which ``python -m tests.vectors.make`` writes. None in a release."""
+RELEASE_MARK: Final = "a6157697b80ae6f6"
+"""The value of ``unreleased`` in every genesis of 0.2.0, which was released with the mark of its
+last draft. It means format 5 for ever; any other value is that of an earlier draft."""
 
 FORMAT_5 = Format(5)

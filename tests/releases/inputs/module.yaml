@@ -1,0 +1,7 @@
+scenario: module
+rounds: 2
+hospitals: 3
+signature: Ed25519
+model: {kind: module, file: net.py}
+training: {scheme: fedavg, epochs: 1}
+validation: {score: class-likelihood}
