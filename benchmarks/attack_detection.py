@@ -21,7 +21,7 @@ import torch
 
 from tclearn.fl.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.candidate import claim_for
-from tclearn.fl.cohort import Cohort, Dataset, Iid, breast_cancer, split
+from tclearn.fl.data import Cohort, Dataset, Iid, breast_cancer, split
 from tclearn.fl.model import ModelSpec, Weights, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin

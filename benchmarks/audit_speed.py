@@ -22,8 +22,8 @@ from pathlib import Path
 
 from tclearn.crypto.keys.signature import Algorithm, private_key, providers, sign, verify
 from tclearn.ledger.audit import AuditOptions, Level, audit_run
-from tclearn.ledger.authority import signature_count
 from tclearn.ledger.format.block import Block
+from tclearn.ledger.seal_verification import signature_count
 from tests.core.forge import Forge, grow, model_bytes, start
 
 MODEL_COUNT = 8

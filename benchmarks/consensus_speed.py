@@ -18,11 +18,11 @@ import sys
 import time
 from collections.abc import Callable
 
+from tclearn.config.sections import Protocol
 from tclearn.consensus.quorums.sets import two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.agreement.run import TrialOutcome, run_events, run_trial
-from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial
-from tclearn.scenarios.scenario.sections import Protocol
+from tclearn.simulation.consensus_only.run import TrialOutcome, run_events, run_trial
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial
 
 REPLICA_SECONDS = 2.0
 """How long replicas are run in one process, at most one beyond it."""

@@ -34,7 +34,7 @@ from tclearn.crypto.masking.masks import own_mask
 from tclearn.crypto.norm_proof import Context, commit, parameters, prove
 from tclearn.crypto.norm_proof import verify as check
 from tclearn.fl.candidate import claim_for
-from tclearn.fl.cohort import Iid, breast_cancer, split
+from tclearn.fl.data import Iid, breast_cancer, split
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin

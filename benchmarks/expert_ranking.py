@@ -18,17 +18,17 @@ from statistics import mean, median
 import numpy as np
 from numpy.typing import NDArray
 
+from tclearn.config.load import load
 from tclearn.crypto.digest import Digest
-from tclearn.fl.cohort import Samples
+from tclearn.fl.data import Samples
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import OpinionNotice
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.runtime.directory import MemoryRun
-from tclearn.scenarios.scenario.load import load
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import MemoryRun
 
 ROUNDS = (2, 5, 8, 11, 14)
 """When the experts are asked. The first model that they rate has been trained for one round."""

@@ -13,14 +13,14 @@ import statistics
 import time
 from collections.abc import Callable, Sequence
 
-from tclearn.scenarios.exploration.limits import Limit
-from tclearn.scenarios.exploration.system import System, system_of
-from tclearn.scenarios.exploration.twins.case import Case
-from tclearn.scenarios.exploration.twins.configurations import Pace
-from tclearn.scenarios.exploration.twins.lockstep import Lockstep
-from tclearn.scenarios.exploration.twins.search import BATCH, decision_rounds, search, violation_in
-from tclearn.scenarios.exploration.twins.space import Bounds, Space
-from tclearn.scenarios.scenario.load import parse
+from tclearn.analysis.exploration.limits import Limit
+from tclearn.analysis.exploration.system import System, system_of
+from tclearn.analysis.exploration.twins.case import Case
+from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.lockstep import Lockstep
+from tclearn.analysis.exploration.twins.search import BATCH, decision_rounds, search, violation_in
+from tclearn.analysis.exploration.twins.space import Bounds, Space
+from tclearn.config.load import parse
 
 PROTOCOLS = ("majority", "pbft", "scp")
 ALONE_COUNT = 200

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 import numpy as np
 import torch
 
-from tclearn.fl.cohort import Samples, zkfl_pq
+from tclearn.fl.data import Samples, zkfl_pq
 from tclearn.fl.inversion import class_likeness, likeness, mean_interval, revealed
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.kernel import slices_of, train_slices

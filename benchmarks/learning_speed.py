@@ -24,9 +24,9 @@ from scipy.stats import mannwhitneyu
 
 from tclearn.fl.aggregation import rules
 from tclearn.fl.baselines import baselines
-from tclearn.fl.cohort import Cohort, Iid, Samples, breast_cancer, joined, split, zkfl_pq
-from tclearn.fl.cohort.arrays import read_npz
-from tclearn.fl.cohort.scanners import SCANNERS, lesion_odds, scanners
+from tclearn.fl.data import Cohort, Iid, Samples, breast_cancer, joined, split, zkfl_pq
+from tclearn.fl.data.arrays import read_npz
+from tclearn.fl.data.scanners import SCANNERS, lesion_odds, scanners
 from tclearn.fl.model import (
     ModelSpec,
     as_tensors,

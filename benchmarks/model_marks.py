@@ -18,19 +18,19 @@ import torch
 
 from tclearn.crypto.digest import digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.cohort import Iid, Samples, breast_cancer, split
-from tclearn.fl.marks.alignment import aligned
-from tclearn.fl.marks.fingerprint import fingerprinted, trace
-from tclearn.fl.marks.ownership import BIT_COUNT, embed, extract, marked_layer
-from tclearn.fl.marks.signs import ALPHA, named
+from tclearn.fl.data import Iid, Samples, breast_cancer, split
 from tclearn.fl.model import ModelSpec, Weights, initial_weights, parameter_count
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate
-from tclearn.scenarios.reports.chart import ChartAxis, Line, LineChart
-from tclearn.scenarios.reports.drawing import write_figures
-from tclearn.scenarios.reports.palette import SERIES
+from tclearn.fl.watermarking.alignment import aligned
+from tclearn.fl.watermarking.fingerprint import fingerprinted, trace
+from tclearn.fl.watermarking.ownership import BIT_COUNT, embed, extract, marked_layer
+from tclearn.fl.watermarking.signs import ALPHA, named
+from tclearn.reports.chart import ChartAxis, Line, LineChart
+from tclearn.reports.drawing import write_figures
+from tclearn.reports.palette import SERIES
 
 from .mixtures import MIXTURES
 

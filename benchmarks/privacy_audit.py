@@ -15,9 +15,9 @@ from scipy.special import expit
 from scipy.stats import binom
 
 from tclearn.fl.accountant import noise_for
-from tclearn.fl.cohort import Samples
+from tclearn.fl.data import Samples
+from tclearn.fl.dp import Level, Privacy, train_privately
 from tclearn.fl.model import ModelSpec, parameter_count
-from tclearn.fl.private import Level, Privacy, train_privately
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 

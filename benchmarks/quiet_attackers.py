@@ -16,18 +16,18 @@ from typing import Any
 
 import numpy as np
 
+from tclearn.config.load import parse
+from tclearn.config.provenance import Provenance
+from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import commitment, encode_payload
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
 from tclearn.ledger.format.norm import params_of
-from tclearn.ledger.search import Roster, Search, search_after
-from tclearn.scenarios.coalition.founding import Coalition, batch_training_of, found
-from tclearn.scenarios.coalition.learning.learner import Learner
-from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.scenario.provenance import Provenance
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.ledger.poisoner_search import Roster, Search, search_after
+from tclearn.simulation.coalition.bootstrap import Coalition, batch_training_of, found
+from tclearn.simulation.coalition.learning.learner import Learner
 
 POISONER = NodeId("hospital-4")
 MADE_BY = Provenance({}, sha256(b""))

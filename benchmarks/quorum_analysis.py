@@ -20,6 +20,7 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
+from tclearn.analysis.quorums.files import read_trust_file
 from tclearn.consensus.quorums.analysis import (
     Deadline,
     Engine,
@@ -35,7 +36,6 @@ from tclearn.consensus.quorums.analysis import (
 )
 from tclearn.consensus.quorums.analysis.cp import fewest
 from tclearn.consensus.quorums.analysis.sat import Sat
-from tclearn.scenarios.trust.files import read_trust_file
 
 DATA = Path(__file__).parents[2] / "shared" / "data" / "fbas"
 """Beside the repository, where the public networks are kept."""

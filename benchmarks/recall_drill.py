@@ -12,9 +12,9 @@ from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 
-from tclearn.scenarios.runs.running import run
-from tclearn.scenarios.runs.summary import Summary, read_summary
-from tclearn.scenarios.scenario.load import load
+from tclearn.config.load import load
+from tclearn.simulation.runs.running import run
+from tclearn.simulation.runs.summary import Summary, read_summary
 
 CASES = {
     "backdoor, logistic": [],

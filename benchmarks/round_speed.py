@@ -13,10 +13,10 @@ import tempfile
 import time
 from pathlib import Path
 
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.runtime.directory import RunDirectory
-from tclearn.scenarios.scenario.load import parse
+from tclearn.config.load import parse
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import RunDirectory
 
 SCENARIO = """
 scenario: round

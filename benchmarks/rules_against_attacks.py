@@ -22,9 +22,9 @@ import torch
 
 from tclearn.fl.admission import Admission
 from tclearn.fl.baselines import baselines
-from tclearn.fl.cohort import BySite, Cohort, Dataset, Iid, Samples, breast_cancer, split
-from tclearn.fl.cohort.sources import read_files
 from tclearn.fl.collusion import a_little, admitted_beside, inner_product, min_max, within
+from tclearn.fl.data import BySite, Cohort, Dataset, Iid, Samples, breast_cancer, split
+from tclearn.fl.data.sources import read_files
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.round import Combination, step
 from tclearn.fl.training.kernel import StackedSamples, slice_logits, slices_of, train_slices

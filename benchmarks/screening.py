@@ -15,15 +15,15 @@ from typing import Final
 import numpy as np
 
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
-from tclearn.fl.cohort.dataset import Features
+from tclearn.fl.data.dataset import Features
 from tclearn.fl.model import ModelSpec, as_tensors, initial_weights, logits
 from tclearn.fl.screening.encrypted import encrypt_model, encrypt_record, form_of, screen
 from tclearn.fl.screening.scorer import Scorer, scorer_of, scores
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
-from tclearn.scenarios.screening.people import COHORTS, People, people_of
-from tclearn.scenarios.screening.trial import auc
-from tclearn.scenarios.screening.years import TRAINING
+from tclearn.simulation.screening.people import COHORTS, People, people_of
+from tclearn.simulation.screening.trial import auc
+from tclearn.simulation.screening.years import TRAINING
 
 HIDDEN: Final = 16
 REPEATS: Final = 5

@@ -37,7 +37,7 @@ from tclearn.crypto.norm_proof import (
     wire,
 )
 from tclearn.crypto.norm_proof.residues import Ints
-from tclearn.ledger.hiding.key_exchange import KeyExchange
+from tclearn.ledger.secure_aggregation.key_exchange import KeyExchange
 
 LENGTHS: Final = (10_000, 108_996, 1_000_000)
 """Parameters of a model."""

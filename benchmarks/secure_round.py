@@ -28,8 +28,8 @@ from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.crypto.homomorphic import bfv, threshold
 from tclearn.crypto.norm_proof import Context, Opening, check_sum, commit, parameters, prove, verify
 from tclearn.fl.aggregation.mean import fedavg
-from tclearn.fl.cohort import Samples
-from tclearn.fl.cohort.zkfl_pq import zkfl_pq
+from tclearn.fl.data import Samples
+from tclearn.fl.data.zkfl_pq import zkfl_pq
 from tclearn.fl.model import ModelSpec, Weights, flatten, initial_weights, logits, parameter_count
 from tclearn.fl.quantize import Quantizer, Rounding, quantize
 from tclearn.fl.training.kernel import train

@@ -13,7 +13,8 @@ from datetime import UTC, datetime
 from statistics import median
 from typing import Final
 
-from tclearn.crypto.classical import (
+from tclearn.crypto.digest import sha256
+from tclearn.crypto.pki import (
     Authority,
     ClassicalSuite,
     Identity,
@@ -25,7 +26,6 @@ from tclearn.crypto.classical import (
     receive,
     sign_model,
 )
-from tclearn.crypto.digest import sha256
 
 NOW: Final = datetime(2026, 1, 1, tzinfo=UTC)
 RUN: Final = sha256(b"benchmark")

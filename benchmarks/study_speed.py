@@ -23,11 +23,11 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import as_completed
 from typing import Any
 
-from tclearn.scenarios.agreement.trial import PROTOCOLS
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.studies.cell import replications
-from tclearn.scenarios.studies.engines.local import LocalEngine
-from tclearn.scenarios.studies.task import Task
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.consensus_only.trial import PROTOCOLS
+from tclearn.studies.cell import replications
+from tclearn.studies.engines.local import LocalEngine
+from tclearn.studies.task import Task
 
 ADVERSARIES: Mapping[str, Mapping[str, Any] | None] = {
     "nobody": None,

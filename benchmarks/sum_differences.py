@@ -19,11 +19,11 @@ from typing import Final
 
 import torch
 
+from tclearn.config.load import load
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.update import apply
-from tclearn.scenarios.coalition.founding import batch_training_of, found
-from tclearn.scenarios.coalition.learning.judge import FIRST_BAR
-from tclearn.scenarios.scenario.load import load
+from tclearn.simulation.coalition.bootstrap import batch_training_of, found
+from tclearn.simulation.coalition.learning.judge import FIRST_BAR
 
 ROUNDS: Final = (1, 2, 4, 8)
 """Those that are shown."""

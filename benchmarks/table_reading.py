@@ -22,8 +22,8 @@ data: {source: large.csv, label: outcome, site: site, patient: patient_id,
 """
 _BEFORE_TRAINING: Final = """
 import sys, torch
-from tclearn.scenarios.scenario.data import divided
-from tclearn.scenarios.scenario.load import load
+from tclearn.config.data import divided
+from tclearn.config.load import load
 divided(load(sys.argv[1]), 1)
 """
 

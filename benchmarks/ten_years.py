@@ -20,7 +20,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from tclearn.scenarios.runtime.barrier import BARRIER_FILE
+from tclearn.simulation.engine.resume_point import BARRIER_FILE
 
 
 def measured(

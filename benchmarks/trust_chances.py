@@ -9,11 +9,11 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from tclearn.analysis.quorums.files import read_trust_file
+from tclearn.analysis.quorums.graph import ORGANISATION
+from tclearn.analysis.quorums.probabilities import failure_probabilities, in_percent
+from tclearn.analysis.quorums.report import analyse
 from tclearn.consensus.quorums.analysis import never
-from tclearn.scenarios.trust.files import read_trust_file
-from tclearn.scenarios.trust.graph import ORGANISATION
-from tclearn.scenarios.trust.probabilities import failure_probabilities, in_percent
-from tclearn.scenarios.trust.report import analyse
 
 EACH = 0.01
 """How likely each node, or each organisation, fails or lies."""

@@ -4,7 +4,7 @@ Outputs are carried out by the shell in the order given (`Record` before `Broadc
 
 A node consists of two machines. An `Agreement` (`majority`, `authority`, `scp`, `pbft`) decides on
 opaque values, and learns from `Justified` which of them may be decided. A
-`consensus.judging.JudgingNode` around it derives these inputs from the candidate, the verdicts and
+`consensus.validity.JudgingNode` around it derives these inputs from the candidate, the verdicts and
 the deadlines. Candidates and validations never reach the agreement.
 """
 

@@ -15,8 +15,8 @@ from functools import lru_cache
 from types import NoneType
 from typing import Any, Final, TypeAlias
 
+from .decode_cache import ITEM_SIZES, KnownItem, KnownItems
 from .errors import CutShortError, EncodingError
-from .known_items import ITEM_SIZES, KnownItem, KnownItems
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,10 +13,10 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from tclearn.scenarios.cli.groups import SCENARIO_GROUPS
-from tclearn.scenarios.scenario.load import json_schema as scenario_schema
-from tclearn.scenarios.scenario.shipped import SCENARIOS, entries
-from tclearn.scenarios.studies.schema import json_schema as study_schema
+from tclearn.cli.groups import SCENARIO_GROUPS
+from tclearn.config.library import SCENARIOS, entries
+from tclearn.config.load import json_schema as scenario_schema
+from tclearn.studies.schema import json_schema as study_schema
 
 Schema = dict[str, Any]
 
@@ -35,8 +35,8 @@ def generated() -> dict[Path, str]:
     scenario, study = scenario_schema(), study_schema()
     links: dict[str, str] = {}
     return {
-        ROOT / "scenarios/scenario/scenario.schema.json": _json(scenario),
-        ROOT / "scenarios/studies/study.schema.json": _json(study),
+        ROOT / "scenarios/schema/scenario.schema.json": _json(scenario),
+        ROOT / "scenarios/schema/study.schema.json": _json(study),
         ROOT / "docs/scenario-reference.md": _page("scenario", "scenarios.md", scenario, links),
         ROOT / "docs/study-reference.md": _page("study", "studies.md", study, links),
         ROOT / "docs/library.md": _library(),

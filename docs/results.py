@@ -19,19 +19,19 @@ from typing import Any
 
 from ruamel.yaml import YAML
 
+from tclearn.config.provenance import digest_of_modules
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.old_names import PACKAGES
-from tclearn.scenarios.scenario.provenance import digest_of_modules
-from tclearn.scenarios.studies.identity import differences
-from tclearn.scenarios.studies.measures import BESIDE, MEASURES
-from tclearn.scenarios.studies.source import parse, resolved
-from tclearn.scenarios.studies.statistics import clustered_interval
+from tclearn.studies.identity import differences
+from tclearn.studies.measures import BESIDE, MEASURES
+from tclearn.studies.source import parse, resolved
+from tclearn.studies.statistics import clustered_interval
 
 ROOT = Path(__file__).parents[1]
 PAGE = ROOT / "docs" / "results.md"
 KEPT = ROOT / "docs" / "results"
 BEGIN, END = "<!-- results: {} -->", "<!-- end -->"
-DEFINITIONS = ("scenarios/studies/library", "docs/results")
+DEFINITIONS = ("scenarios/studies", "docs/results")
 COMMITS_MAX = 500
 """How far back the commit of a study is looked for."""
 

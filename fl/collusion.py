@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import torch
 
 from .admission import Admission, are_too_long, class_losses, harms
-from .cohort import Samples
+from .data import Samples
 from .model import ModelSpec
 
 STEPS = tuple(1.25**power for power in range(-20, 21))

@@ -10,7 +10,7 @@ import torch
 from numpy.typing import NDArray
 from torch.nn.functional import cross_entropy
 
-from .cohort import Samples
+from .data import Samples
 from .model import ModelSpec, Weights, as_tensors, scores
 
 _BATCH_ROWS: Final = 1024

@@ -20,7 +20,7 @@ class DataError(FlError):
 
 
 class SplitError(DataError):
-    """There are too few rows; arguments: the parameter of `fl.cohort.divide`, and a message."""
+    """There are too few rows; arguments: the parameter of `fl.data.divide`, and a message."""
 
     def __str__(self) -> str:
         return ": ".join(map(str, self.args))

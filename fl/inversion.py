@@ -10,7 +10,7 @@ gradients", 2019) find more, and are not implemented.
 
 import torch
 
-from .cohort import Samples
+from .data import Samples
 from .model import ModelSpec, as_tensors, unflatten
 
 

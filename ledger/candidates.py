@@ -2,6 +2,7 @@
 
 from tclearn.crypto.keys.identity import NodeId
 
+from .data_commitments import check_data_statement, unlearning_target
 from .epochs import check_epoch
 from .errors import Violation
 from .format.block import Core, RecordType, recorded_as
@@ -18,11 +19,10 @@ from .format.notice import (
     RollBackNotice,
 )
 from .format.protection import MEMBERS_MAX, MEMBERS_MIN
-from .holdings import check_data_statement, unlearning_target
 from .membership import RefusedChange
 from .models import check_known_model
+from .reputation import check_row_counts
 from .reviewing import check_review
-from .standing import check_row_counts
 from .state import ChainState
 
 

@@ -20,11 +20,11 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from . import chain
-from .authority import SealContext, authority, check_possessions, valid_votes
 from .errors import Violation
 from .format.block import Block, decode_block
 from .format.genesis import Genesis
 from .membership import Membership, deciding
+from .seal_verification import SealContext, authority, check_possessions, valid_votes
 from .signatures import Verify, check_all, invalid
 from .state import ChainState
 from .storage.frames import StoredRecord, TornTail

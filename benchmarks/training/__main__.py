@@ -19,7 +19,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from ..checkout import ROOT, existing_folder, python
+from benchmarks.checkout import ROOT, existing_folder, python
 
 _ISOLATED: Final = (
     *("unshare", "--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"),

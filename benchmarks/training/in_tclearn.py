@@ -8,12 +8,12 @@ from typing import Final
 
 import torch
 
+from benchmarks.checkout import write_scenario
+from tclearn.config.load import load
 from tclearn.fl.model import as_module, as_tensors, from_bytes, spec_of
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learning_alone import models_by_round
-from tclearn.scenarios.scenario.load import load
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.fl_only import models_by_round
 
-from ..checkout import write_scenario
 from . import task
 
 SCENARIO: Final = {

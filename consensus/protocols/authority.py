@@ -15,7 +15,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..errors import ProtocolError
 from ..messages import AgreementInput, Justified, Output
-from ..quorums.masks import Trust
+from ..quorums.bitsets import Trust
 from ..quorums.sets import QuorumSet, QuorumSets
 from .majority import MajorityNode, Snapshot
 

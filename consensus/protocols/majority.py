@@ -32,7 +32,7 @@ from ..messages import (
     Reject,
     TimerExpired,
 )
-from ..quorums.masks import Trust
+from ..quorums.bitsets import Trust
 from ..statements import Vote
 
 VALUES_MAX = 1000

@@ -30,7 +30,7 @@ from numpy.typing import NDArray
 from ..digest import Digest, digest, sha256
 from ..encoding import Value
 from ..errors import HomomorphicError
-from ..stretch import stretched
+from ..prg import stretched
 from .bfv import Packing, context, key_primes, modulus, primes
 from .negacyclic import DEGREE, Ints, multiply, multiply_short, seal_transform, times
 from .seal import decompress, load, save, sealapi, with_words

@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..norm_proof.residues import modulo
-from ..stretch import pieces
+from ..prg import pieces
 
 P: Final = 2**32 - 5
 """The modulus."""

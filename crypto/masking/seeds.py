@@ -21,7 +21,7 @@ from ..digest import Digest
 from ..encoding import Value, encode
 from ..errors import MaskingError, MerkleError
 from ..merkle import inclusion_proof, leaf_hash, merkle_root, verify_inclusion
-from ..stretch import SEED_SIZE, stretched
+from ..prg import SEED_SIZE, stretched
 
 _SEEDS_LABEL = "tclearn/mask-seeds/v1"
 _PAIRS_MAX = 1024

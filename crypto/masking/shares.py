@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ..errors import MaskingError
-from ..stretch import SEED_SIZE, stretched
+from ..prg import SEED_SIZE, stretched
 
 MODULUS: Final = 2**256 + 297
 """The smallest prime above every secret."""

@@ -46,7 +46,6 @@ __all__ = [
     "commitment_size",
     "decode_normal",
     "decode_payload",
-    "edition",
     "encode_payload",
     "half_space",
     "layered_parameters",
@@ -64,6 +63,7 @@ __all__ = [
     "transcript",
     "verify",
     "verify_all",
+    "versions",
     "wire",
     "witness",
 ]

@@ -14,11 +14,11 @@ from typing import Final
 
 import numpy as np
 
-from .edition import LATEST, Edition
 from .hashing import expanded
 from .parameters import ETA, ETA_TENTHS, PAIRS
 from .residues import Ints
 from .ring import H, N
+from .versions import LATEST, Edition
 
 _PLACES: Final = N // 2 - 1
 """Pairs that could be nonzero: X^i - X^(256 - i) for i of 1 to 127."""

@@ -17,9 +17,9 @@ from typing import Final, TypeAlias
 import numpy as np
 
 from ..digest import DIGEST_SIZE, Digest
-from ..stretch import SEED_SIZE, stretched
-from .edition import LATEST, Edition
+from ..prg import SEED_SIZE, stretched
 from .residues import Q_BITS, Ints, Q
+from .versions import LATEST, Edition
 
 Part: TypeAlias = "bytes | Ints"
 """An input of the hash."""

@@ -13,9 +13,9 @@ from typing import Final
 
 from ..encoding import encode
 from ..errors import ProofError
-from .edition import LATEST, Edition
 from .residues import Q_BITS, Q
 from .ring import N
+from .versions import LATEST, Edition
 
 KAPPA: Final = 6
 """kappa: rank of the block commitments, rows of A."""

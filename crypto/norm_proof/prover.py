@@ -20,7 +20,6 @@ from . import transcript
 from .challenges import joint_challenges, single_challenges
 from .commitment import Centre, Opening, checked_randomness
 from .context import Context
-from .edition import LATEST
 from .hashing import hashed
 from .inequalities import HalfSpace, linear_terms, split_linear_terms
 from .matrices import Matrices, public_matrices, split_vectors, vectors
@@ -43,6 +42,7 @@ from .relations import (
 from .residues import Ints, added, fold, largest, modulo, multiply, squared_norm
 from .ring import Z_LIMB_BITS, Hat, N, inverse, product, sigma, small_product, transform
 from .sampling import Stream, accepted, binomial, gaussian, uniform
+from .versions import LATEST
 from .wire import Proof, encode_proof
 from .witness import Witness, make_witness
 

@@ -22,7 +22,6 @@ import numpy as np
 
 from ..digest import Digest
 from .challenges import single_challenges
-from .edition import LATEST, Edition
 from .hashing import uniform_residues
 from .inequalities import HalfSpace
 from .parameters import PROJECTIONS, REPETITIONS, Params
@@ -38,6 +37,7 @@ from .ring import (
     small_product,
     transform,
 )
+from .versions import LATEST, Edition
 
 _ONE: Final = np.eye(1, N, dtype=np.int64)
 

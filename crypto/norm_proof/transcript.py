@@ -11,11 +11,11 @@ from collections.abc import Sequence
 from ..digest import Digest
 from .commitment import Centre, check_centre
 from .context import Context, context_bytes
-from .edition import LATEST, Edition
 from .hashing import hashed
 from .inequalities import HalfSpace, check_half_spaces
 from .matrices import Matrices
 from .residues import Ints
+from .versions import LATEST, Edition
 
 
 def h_0(

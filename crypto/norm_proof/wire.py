@@ -21,12 +21,12 @@ import numpy as np
 
 from ..digest import DIGEST_SIZE, Digest
 from ..errors import ProofError
-from .edition import LATEST
 from .hashing import hashed
 from .packing import Response, decode_response, encode_response, low_bits_for, pack, unpack
 from .parameters import KAPPA, KAPPA_0, PROJECTIONS, REPETITIONS, Params
 from .residues import Q_BITS, Ints, Q, largest
 from .ring import N
+from .versions import LATEST
 
 COMMITMENT_MAGIC: Final = LATEST.commitment_magic
 PROOF_MAGIC: Final = LATEST.proof_magic

@@ -10,12 +10,12 @@ import sys
 from itertools import chain
 from pathlib import Path
 
-from tclearn.scenarios.reports.chart import Chart
-from tclearn.scenarios.reports.drawing import PAPER_PX, svg
-from tclearn.scenarios.reports.page_parts import Choice
-from tclearn.scenarios.reports.run_charts import learning_charts
-from tclearn.scenarios.reports.study_thresholds import threshold_parts
-from tclearn.scenarios.runs.results import load_run
+from tclearn.reports.chart import Chart
+from tclearn.reports.drawing import PAPER_PX, svg
+from tclearn.reports.page_parts import Choice
+from tclearn.reports.run_charts import learning_charts
+from tclearn.reports.study_thresholds import threshold_parts
+from tclearn.simulation.runs.results import load_run
 
 FOLDER = Path(__file__).parent
 

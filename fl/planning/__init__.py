@@ -1,3 +1,3 @@
 """Treatment planning by reinforcement learning: patients, an environment and policies."""
 
-__all__ = ["dosing", "patients", "policy", "yardsticks"]
+__all__ = ["baselines", "dosing", "patients", "policy"]

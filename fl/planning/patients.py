@@ -8,7 +8,7 @@ from typing import Final
 
 import numpy as np
 
-from ..cohort import Dataset
+from ..data import Dataset
 from .dosing import DOSES_GY, OBSERVED, WEEKS, DosePlanning
 
 PATIENTS: Final = 800

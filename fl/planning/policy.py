@@ -18,7 +18,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from ..cohort import Samples
+from ..data import Samples
 from ..model import ModelSpec, Weights, logits, unflatten
 from ..training.kernel import StackedSamples, train_slices
 from ..training.spec import TrainingSpec

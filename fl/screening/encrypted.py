@@ -20,7 +20,7 @@ from tclearn.crypto.homomorphic.ckks import (
     encrypt_to,
 )
 
-from ..cohort.dataset import Features
+from ..data.dataset import Features
 from ..errors import SpecError
 from .scorer import LIMIT, Scorer, with_one
 

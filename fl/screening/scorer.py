@@ -13,7 +13,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..cohort.dataset import Features
+from ..data.dataset import Features
 from ..errors import SpecError
 from ..model import ModelSpec, Weights
 

@@ -49,7 +49,7 @@ Ciphertexts = tuple[tuple[Term, bytes], ...]
 def folded_weights(
     weights: Sequence[float], bias: float, preprocessing: Mapping[str, Any]
 ) -> dict[Term, float]:
-    """Return the weight of each term, for a linear score of features as in `fl.prepared`.
+    """Return the weight of each term, for a linear score of features as in `fl.pipeline`.
 
     The clipping of extreme features is not linear, and is left out.
     """

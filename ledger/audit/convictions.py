@@ -13,10 +13,10 @@ from ..evidence.files import Evidence
 from .chains import Chains
 from .compare import Fork, compare_chains, compare_replicas
 from .equivocation import Contradictions, finding_of
+from .evidence_files import KeptEvidence
 from .finding import EvidenceSource, Finding, Level, RecordedFault
-from .kept import KeptEvidence
 from .reading import ReplicaScan
-from .subject import AuditTarget
+from .target import AuditTarget
 
 _GENESES = (
     "The replicas begin with {} different genesis blocks. Only an anchor (--anchor) shows which"

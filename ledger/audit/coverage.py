@@ -18,7 +18,7 @@ from .finding import Coverage, Level, ReplicaReport
 from .options import AuditOptions
 from .reading import ReplicaScan
 from .replica import ReplicaAudit
-from .subject import AuditTarget
+from .target import AuditTarget
 
 _NOT_JUDGED = (
     "Training and validation were not repeated. The scores are as claimed by their signers;"

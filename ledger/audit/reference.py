@@ -19,7 +19,7 @@ from ..format.genesis import Genesis
 from ..keyring import follow
 from ..storage.frames import StoredRecord
 from ..storage.segments import read_records
-from .subject import replica_directories
+from .target import replica_directories
 
 
 @dataclass(frozen=True, slots=True)

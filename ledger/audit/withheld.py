@@ -11,8 +11,8 @@ from tclearn.crypto.keys.identity import NodeId, natural
 
 from ..errors import StoreError, Violation
 from ..format.checkpoint import log_origin
-from ..storage.guards import cosigned_heads
 from ..storage.segments import WITNESS_STATE_FILE
+from ..storage.sign_state import cosigned_heads
 from .replica import ReplicaAudit
 
 

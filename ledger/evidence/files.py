@@ -10,7 +10,7 @@
     shares         a pledge, and shares that its author dealt
     sum            all masked updates of a collection, and their sum as its proposer signed it
 
-`ledger.evidence.judgement` verifies it.
+`ledger.evidence.verify` verifies it.
 """
 
 from dataclasses import dataclass
@@ -22,7 +22,7 @@ from tclearn.crypto.encoding import Value, decode, encode
 from tclearn.crypto.errors import EncodingError
 from tclearn.crypto.keys.envelope import Signed, preimage
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.stretch import SEED_SIZE
+from tclearn.crypto.prg import SEED_SIZE
 
 from ..errors import Violation
 from ..format.attestation import Attestation, update_attestation

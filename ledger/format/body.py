@@ -11,7 +11,7 @@ from typing import Annotated, Any
 
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value
-from tclearn.crypto.once import once_per_object
+from tclearn.crypto.identity_cache import once_per_object
 
 from .candidate import EndCandidate, ModelCandidate
 from .codec import codec, union

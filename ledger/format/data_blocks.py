@@ -1,4 +1,4 @@
-"""Commitments to blocks of patient records. `ledger.holdings` has their rules.
+"""Commitments to blocks of patient records. `ledger.data_commitments` has their rules.
 
 Source: docs/ledger-format.md; Macq 2021 (learning sets are blocks of data, committed before use).
 """

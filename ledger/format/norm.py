@@ -35,7 +35,7 @@ PROOF_FILE_SIZE_MAX = 16 * 1024 * 1024
 """Bytes in a proof file; one for three million parameters has a tenth of it."""
 
 EDITION = 2
-"""The edition of new proofs; see `crypto.norm_proof.edition`."""
+"""The edition of new proofs; see `crypto.norm_proof.versions`."""
 
 _Part = Annotated[bytes, range(1, PROOF_FILE_SIZE_MAX + 1)]
 
@@ -244,7 +244,8 @@ def params_of(rule: NormRule) -> "Params":
     Raises:
         ProofError: There are none for this length and bound.
     """
-    from tclearn.crypto.norm_proof import Layer, edition, layered_parameters
+    from tclearn.crypto.norm_proof import Layer, layered_parameters
+    from tclearn.crypto.norm_proof import versions as edition
 
     layers, margins = [Layer(rule.length, rule.bound)], []
     if rule.adaptive is not None:

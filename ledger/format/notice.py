@@ -75,7 +75,7 @@ class EvidenceNotice:
     culprits: tuple[NodeId, ...]
     """The culprits, sorted."""
     subject: Digest
-    """Its subject: `ledger.evidence.judgement.evidence_subject`."""
+    """Its subject: `ledger.evidence.verify.evidence_subject`."""
 
 
 @dataclass(frozen=True, slots=True)

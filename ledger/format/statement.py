@@ -11,8 +11,8 @@ from typing import Annotated
 from tclearn.consensus.statements import KINDS, REASON_SOUND, Statement, Verdict, ViewChange
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.errors import EncodingError
+from tclearn.crypto.identity_cache import SEAL_ENTRIES_MAX, once_per_object
 from tclearn.crypto.keys.envelope import Signed
-from tclearn.crypto.once import SEAL_ENTRIES_MAX, once_per_object
 
 from ..errors import Violation
 from .codec import checked, codec, union

@@ -45,7 +45,7 @@ class AdaptiveRule:
 
 @dataclass(frozen=True, slots=True)
 class SearchRule:
-    """When and how the coalition searches for a poisoner: see `ledger.search`."""
+    """When and how the coalition searches for a poisoner: see `ledger.poisoner_search`."""
 
     after: Positive
     """Rejected models in a row that start a search."""

@@ -3,14 +3,14 @@
 __all__ = [
     "blobs",
     "budget",
+    "decryption_log",
     "durability",
     "frames",
-    "guards",
-    "opened_sums",
     "own_updates",
     "recent_blobs",
     "record_list",
     "salt_secrets",
     "segments",
+    "sign_state",
     "stores",
 ]

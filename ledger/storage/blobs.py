@@ -3,7 +3,7 @@
 A blob is written to a temporary file, flushed, made read-only and renamed, so that a name never
 refers to partial content. Blobs are only ever added.
 
-A store may be encrypted (`crypto.sealed_file`), which a file named ``sealed`` indicates. The keys
+A store may be encrypted (`crypto.encrypted_file`), which a file named ``sealed`` indicates. The keys
 are stored next to it, the newest last, so a run can be passed on without them. New files use the
 key that their writer received last.
 """
@@ -14,8 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, sha256
+from tclearn.crypto.encrypted_file import KEY_SIZE, open_file, seal_file
 from tclearn.crypto.errors import SealedFileError
-from tclearn.crypto.sealed_file import KEY_SIZE, open_file, seal_file
 
 from ..errors import BlobError, StoreError
 from .durability import open_regular, read_regular, replace_file, without_leftover

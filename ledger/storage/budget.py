@@ -16,8 +16,8 @@ from typing import Annotated, Any
 from tclearn.crypto.digest import Digest
 
 from ..format.codec import codec
-from .guards import Guard
 from .journal import CONTENT_SIZE_MAX
+from .sign_state import Guard
 from .stores import MemoryJournal
 
 _FORMAT = "tclearn/budget/v1"

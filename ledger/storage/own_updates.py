@@ -9,7 +9,7 @@ from pathlib import Path
 from tclearn.crypto.digest import Digest
 
 from ..format.scalars import DIGEST
-from .guards import Guard
+from .sign_state import Guard
 from .stores import MemoryJournal
 
 _FORMAT = "tclearn/own-updates/v1"

@@ -58,7 +58,7 @@ class LedgerStore(Protocol):
         ...
 
     def guard(self, name: str) -> "Path | MemoryJournal":
-        """The storage of the guard with this name (`ledger.storage.guards`)."""
+        """The storage of the guard with this name (`ledger.storage.sign_state`)."""
         ...
 
     def mark_head(self, note: bytes) -> None:

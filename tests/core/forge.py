@@ -37,7 +37,7 @@ from tclearn.crypto.keys.signature import Algorithm, PrivateKey, private_key
 from tclearn.crypto.norm_proof import Context, Opening, commit, encode_payload, prove
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.ledger import chain
-from tclearn.ledger.evidence.judgement import (
+from tclearn.ledger.evidence.verify import (
     Equivocation,
     Evidence,
     ForkEvidence,

@@ -10,24 +10,29 @@ from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof.residues import Ints
 from tclearn.ledger.evidence.files import Opening, encode_evidence
-from tclearn.ledger.evidence.judgement import check_evidence, decode_evidence
+from tclearn.ledger.evidence.verify import check_evidence, decode_evidence
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.format.protection import EpochRule
-from tclearn.ledger.hiding.collecting import MaskedContribution, UpdateContext, collected, hide
-from tclearn.ledger.hiding.key_exchange import KeyExchange, agreed_keys
-from tclearn.ledger.hiding.keys import EpochKeys
-from tclearn.ledger.hiding.messages import (
+from tclearn.ledger.secure_aggregation.key_exchange import KeyExchange, agreed_keys
+from tclearn.ledger.secure_aggregation.keys import EpochKeys
+from tclearn.ledger.secure_aggregation.masking import (
+    MaskedContribution,
+    UpdateContext,
+    collected,
+    hide,
+)
+from tclearn.ledger.secure_aggregation.messages import (
     AnswerMessage,
     CollectionFiles,
     DisputeVectors,
     SeedMessage,
 )
-from tclearn.ledger.hiding.opening import CollectionOpening
-from tclearn.ledger.hiding.summed import CollectedSum
+from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
+from tclearn.ledger.secure_aggregation.unmasking_state import CollectedSum
 from tclearn.ledger.state import ChainState, epoch_of
 from tests.core.forge import Forge, grow, small_rule, start, values_of
 

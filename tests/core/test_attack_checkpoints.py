@@ -8,17 +8,17 @@ from typing import Any
 
 import pytest
 
+from tclearn.cli.commands.ledger import prove as prove_command
+from tclearn.cli.commands.ledger import verify_proof as verify_command
+from tclearn.cli.output import show
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.merkle import merkle_root
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, Resume, audit_run
-from tclearn.ledger.authority import signature_count
 from tclearn.ledger.format.block import Block, encode_block
 from tclearn.ledger.format.seal import Seal
+from tclearn.ledger.seal_verification import signature_count
 from tclearn.ledger.storage.segments import CHECKPOINT_FILE
 from tclearn.ledger.transparency.policy import Policy, WitnessGroup, default_policy
-from tclearn.scenarios.cli.commands.ledger import prove as prove_command
-from tclearn.scenarios.cli.commands.ledger import verify_proof as verify_command
-from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge, start
 from tests.core.test_attack_matrix import Cell, shown
 from tests.corpus import checkpoints

@@ -28,7 +28,7 @@ from tclearn.ledger.storage.segments import (
 )
 from tclearn.ledger.transparency.anchor import Anchor, AnchoredReplica, format_anchor, parse_anchor
 from tclearn.ledger.transparency.policy import Log, Policy, default_policy
-from tclearn.scenarios.runs.anchoring import anchor_of
+from tclearn.simulation.runs.anchoring import anchor_of
 from tests.core.forge import start
 from tests.system.engine import run as simulated
 

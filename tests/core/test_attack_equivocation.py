@@ -8,16 +8,16 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.cli.commands.audit import audit as audit_command
+from tclearn.cli.commands.audit import evidence as evidence_command
+from tclearn.cli.output import show
 from tclearn.consensus.statements import Verdict
 from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
-from tclearn.ledger.audit.charges import charges
+from tclearn.ledger.audit.attribution import charges
 from tclearn.ledger.errors import StoreError
-from tclearn.ledger.evidence.judgement import check_evidence
+from tclearn.ledger.evidence.verify import check_evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.seal import VerdictSeal
-from tclearn.scenarios.cli.commands.audit import audit as audit_command
-from tclearn.scenarios.cli.commands.audit import evidence as evidence_command
-from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge, grow, start
 from tests.corpus.attacks import H2, Scene, resealed, staged, whole, write_segment
 from tests.corpus.faces import (

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
-from tclearn.ledger.audit.charges import charges
+from tclearn.ledger.audit.attribution import charges
 from tests.corpus.liars import LIES, WORLDS, Case, files, liars_of
 from tests.places import CAMPAIGN
 

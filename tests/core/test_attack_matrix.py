@@ -15,7 +15,7 @@ import pytest
 
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.ledger.audit import AuditOptions, Finding, Judgement, Level, audit_run
-from tclearn.ledger.evidence.judgement import check_evidence
+from tclearn.ledger.evidence.verify import check_evidence
 from tclearn.ledger.format.block import Block, RecordType, core_hash, encode_block
 from tclearn.ledger.transparency.anchor import Anchor, format_anchor, parse_anchor
 from tests.core.forge import Forge, model_bytes, start

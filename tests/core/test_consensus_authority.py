@@ -3,7 +3,6 @@
 import pytest
 
 from tclearn.consensus.errors import ProtocolError
-from tclearn.consensus.judging import JudgingNode, Timeouts
 from tclearn.consensus.messages import (
     Accuse,
     Begin,
@@ -18,8 +17,9 @@ from tclearn.consensus.messages import (
 )
 from tclearn.consensus.proofs.forensics import convict
 from tclearn.consensus.protocols.authority import AuthorityNode, trusting_only
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.statements import PrePrepare, Verdict, Vote
+from tclearn.consensus.validity import JudgingNode, Timeouts
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 

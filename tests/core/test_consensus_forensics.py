@@ -8,7 +8,6 @@ from dataclasses import dataclass
 import pytest
 
 from tclearn.consensus.errors import CertificateError, QuorumSetError
-from tclearn.consensus.judging import JudgingNode, Timeouts
 from tclearn.consensus.leaders import leader_of
 from tclearn.consensus.messages import Agreement, Begin, Justified, Propose
 from tclearn.consensus.proofs.forensics import (
@@ -22,7 +21,7 @@ from tclearn.consensus.protocols.authority import AuthorityNode, trusting_only
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
 from tclearn.consensus.protocols.scp import ScpNode, ScpTimeouts
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import (
     QuorumSet,
     QuorumSets,
@@ -47,6 +46,7 @@ from tclearn.consensus.statements import (
     ViewPrepare,
     Vote,
 )
+from tclearn.consensus.validity import JudgingNode, Timeouts
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 

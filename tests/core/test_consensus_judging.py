@@ -6,13 +6,6 @@ from collections.abc import Callable, Mapping
 import pytest
 
 from tclearn.consensus.errors import ProtocolError
-from tclearn.consensus.judging import (
-    FACES_MAX,
-    PROPOSAL_TIMER,
-    VERDICT_TIMER,
-    JudgingNode,
-    Timeouts,
-)
 from tclearn.consensus.leaders import leader_of
 from tclearn.consensus.messages import (
     Accuse,
@@ -38,7 +31,7 @@ from tclearn.consensus.messages import (
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
 from tclearn.consensus.protocols.scp import ScpNode
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.consensus.statements import (
     KINDS,
@@ -61,6 +54,13 @@ from tclearn.consensus.statements import (
     ViewPrepare,
     Vote,
     signing_fields,
+)
+from tclearn.consensus.validity import (
+    FACES_MAX,
+    PROPOSAL_TIMER,
+    VERDICT_TIMER,
+    JudgingNode,
+    Timeouts,
 )
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import encode

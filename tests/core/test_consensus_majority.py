@@ -23,7 +23,7 @@ from tclearn.consensus.messages import (
 )
 from tclearn.consensus.proofs.certificate import check_blocking, check_quorum, check_voters
 from tclearn.consensus.protocols.majority import MajorityNode
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, majority_of, two_thirds_of
 from tclearn.consensus.statements import Statement, Verdict, Vote
 from tclearn.crypto.digest import Digest

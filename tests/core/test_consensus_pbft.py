@@ -30,7 +30,7 @@ from tclearn.consensus.messages import (
 )
 from tclearn.consensus.protocols.pbft import VIEW_TIMER, PbftNode, PbftTimeouts, contradicts
 from tclearn.consensus.protocols.pbft.node import FACES_MAX, VIEWS_AHEAD_MAX
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.consensus.statements import (
     NewView,

@@ -30,7 +30,7 @@ import pytest
 from tclearn.consensus.leaders import leader_of
 from tclearn.consensus.messages import Begin, Broadcast, Externalize, Justified, Output, Receive
 from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId

@@ -32,11 +32,11 @@ from tclearn.consensus.quorums.analysis import (
     minimum_splitting_set,
     satisfiable,
     top_tier,
-    trust,
     two_level,
 )
+from tclearn.consensus.quorums.analysis import fbas as trust
 from tclearn.consensus.quorums.analysis.deadline import Deadline, after
-from tclearn.consensus.quorums.analysis.trust import Level, satisfied
+from tclearn.consensus.quorums.analysis.fbas import Level, satisfied
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 

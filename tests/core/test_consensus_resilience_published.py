@@ -12,6 +12,8 @@ from typing import Any
 
 import pytest
 
+from tclearn.analysis.quorums.files import read_organisations, read_trust_file
+from tclearn.analysis.quorums.graph import ORGANISATION, TrustGraph
 from tclearn.consensus.quorums.analysis import (
     Family,
     Fbas,
@@ -34,8 +36,6 @@ from tclearn.consensus.quorums.analysis import (
 from tclearn.consensus.quorums.analysis.splitting import splits
 from tclearn.consensus.quorums.sets import QuorumSet, is_quorum
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.trust.files import read_organisations, read_trust_file
-from tclearn.scenarios.trust.graph import ORGANISATION, TrustGraph
 from tests.places import SHARED, is_absent
 
 DATA = SHARED / "data" / "fbas"

@@ -26,7 +26,7 @@ from tclearn.consensus.protocols.scp.leaders import (
     weight,
     without,
 )
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.consensus.statements import Nominate, Prepare
 from tclearn.crypto.digest import Digest, digest

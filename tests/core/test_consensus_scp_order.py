@@ -20,7 +20,7 @@ from tclearn.consensus.messages import (
 )
 from tclearn.consensus.protocols.scp import ScpNode
 from tclearn.consensus.protocols.scp.order import NOMINATED_MAX, contradicts, is_newer, malformed
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import (
     COUNTER_MAX,

@@ -19,7 +19,7 @@ from tclearn.consensus.messages import (
 from tclearn.consensus.protocols.scp import BALLOT_TIMER, NOMINATION_TIMER, ScpNode
 from tclearn.consensus.protocols.scp.order import contradicts, is_newer, move
 from tclearn.consensus.protocols.scp.voting import Tally
-from tclearn.consensus.quorums.masks import Trust, names_each_once
+from tclearn.consensus.quorums.bitsets import Trust, names_each_once
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import Nominate, ScpStatement
 from tclearn.crypto.digest import Digest, sha256

@@ -31,7 +31,7 @@ from tclearn.consensus.messages import (
 )
 from tclearn.consensus.protocols.scp import ScpNode
 from tclearn.consensus.protocols.scp.order import contradicts, is_newer, malformed
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, two_thirds_of
 from tclearn.consensus.statements import BallotStatement, Nominate, Statement
 from tclearn.crypto.digest import Digest, sha256

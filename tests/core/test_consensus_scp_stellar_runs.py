@@ -22,7 +22,7 @@ from tclearn.consensus.messages import (
     TimerExpired,
 )
 from tclearn.consensus.protocols.scp import BALLOT_TIMER, NOMINATION_TIMER, ScpNode
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import Ballot, Confirm, Externalized, Nominate, Prepare
 from tclearn.crypto.digest import Digest

@@ -43,7 +43,7 @@ from tclearn.consensus.messages import (
     TimerExpired,
 )
 from tclearn.consensus.protocols.scp import BALLOT_TIMER, NOMINATION_TIMER, ScpNode, leaders
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import (
     COUNTER_MAX,

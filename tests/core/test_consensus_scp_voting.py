@@ -6,9 +6,9 @@ from collections.abc import Callable, Mapping
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.consensus.protocols.scp.pledges import Pledge, read
+from tclearn.consensus.protocols.scp.predicates import Pledge, read
 from tclearn.consensus.protocols.scp.voting import Tally
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import (
     QuorumSet,
     greatest_quorum,

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.consensus.quorums.masks import (
+from tclearn.consensus.quorums.bitsets import (
     SliceMask,
     Trust,
     greatest_quorum_mask,

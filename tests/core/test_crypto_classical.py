@@ -4,7 +4,8 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from tclearn.crypto.classical import (
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.pki import (
     Authority,
     ClassicalSuite,
     Delivery,
@@ -18,7 +19,6 @@ from tclearn.crypto.classical import (
     receive,
     sign_model,
 )
-from tclearn.crypto.digest import Digest, sha256
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 RUN = sha256(b"run")

@@ -18,7 +18,6 @@ from tclearn.crypto.norm_proof import Params, commit, parameters, prove, transcr
 from tclearn.crypto.norm_proof import prover as prover_module
 from tclearn.crypto.norm_proof.challenges import joint_challenges, single_challenges
 from tclearn.crypto.norm_proof.commitment import commit_blocks, place
-from tclearn.crypto.norm_proof.edition import LATEST, Edition
 from tclearn.crypto.norm_proof.hashing import Part, hashed
 from tclearn.crypto.norm_proof.matrices import public_matrices, split_vectors, vectors
 from tclearn.crypto.norm_proof.parameters import GAMMA_1, GAMMA_S, KAPPA, KAPPA_0
@@ -43,6 +42,7 @@ from tclearn.crypto.norm_proof.verifier import (
     masked_relations,
     opened_square,
 )
+from tclearn.crypto.norm_proof.versions import LATEST, Edition
 from tclearn.crypto.norm_proof.wire import Proof, decode_proof
 from tests.core.norm_proof_forger import CONTEXT, ONE, THREE, recklessness, secret, vector
 from tests.places import CAMPAIGN

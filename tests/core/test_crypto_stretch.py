@@ -2,7 +2,7 @@
 
 import pytest
 
-from tclearn.crypto.stretch import SEED_SIZE, stretched
+from tclearn.crypto.prg import SEED_SIZE, stretched
 
 
 def test_the_stream_is_that_of_the_standard() -> None:

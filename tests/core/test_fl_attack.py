@@ -16,7 +16,7 @@ from tclearn.fl.attack import (
     poison_delta,
     poison_samples,
 )
-from tclearn.fl.cohort import Samples
+from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.training.numerics import pin
 

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.certificate import certified, reach
-from tclearn.fl.cohort import Samples, breast_cancer, split
-from tclearn.fl.cohort.partition import Iid
+from tclearn.fl.certified_robustness import certified, reach
+from tclearn.fl.data import Samples, breast_cancer, split
+from tclearn.fl.data.partition import Iid
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, flatten, initial_weights, logits, unflatten
 from tclearn.fl.training.kernel import train

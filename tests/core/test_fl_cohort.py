@@ -5,7 +5,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.fl.cohort import (
+from tclearn.config.fields import PART_MAX_PPM
+from tclearn.fl.data import (
     Cohort,
     Dataset,
     Dirichlet,
@@ -19,10 +20,9 @@ from tclearn.fl.cohort import (
     samples_digest,
     split,
 )
-from tclearn.fl.cohort.division import LOCAL_SAMPLES_MIN
-from tclearn.fl.cohort.partition import SAMPLES_MIN, balanced
+from tclearn.fl.data.partition import SAMPLES_MIN, balanced
+from tclearn.fl.data.splits import LOCAL_SAMPLES_MIN
 from tclearn.fl.errors import SpecError, SplitError
-from tclearn.scenarios.scenario.fields import PART_MAX_PPM
 
 PARTITIONS = (Iid(), Dirichlet(0.5))
 

@@ -7,18 +7,18 @@ from hypothesis import strategies as st
 
 from tclearn.crypto.keys.signature import private_key
 from tclearn.crypto.merkle import leaf_hash
-from tclearn.fl.cohort import Samples, breast_cancer
-from tclearn.fl.cohort.arrays import read_arrays
+from tclearn.fl.data import Samples, breast_cancer
+from tclearn.fl.data.arrays import read_arrays
 from tclearn.fl.errors import DataError, SealError
-from tclearn.fl.marks.images import Images, mark_images, trace_images
-from tclearn.fl.marks.learnable import mark_learnably, trace_training
-from tclearn.fl.marks.seals import ALGORITHM, changed_rows, seal_inside, sealed, unsealed
-from tclearn.fl.marks.signs import named
-from tclearn.fl.marks.tables import mark_table, trace_table
 from tclearn.fl.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
+from tclearn.fl.watermarking.images import Images, mark_images, trace_images
+from tclearn.fl.watermarking.learnable import mark_learnably, trace_training
+from tclearn.fl.watermarking.seals import ALGORITHM, changed_rows, seal_inside, sealed, unsealed
+from tclearn.fl.watermarking.signs import named
+from tclearn.fl.watermarking.tables import mark_table, trace_table
 from tests.places import SHARED, needs
 
 pin()

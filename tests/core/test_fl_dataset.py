@@ -7,9 +7,9 @@ import numpy as np
 import numpy.typing as npt
 import pytest
 
-from tclearn.fl.cohort import Samples, breast_cancer, samples_digest
-from tclearn.fl.cohort.columns import ROW_COUNT_MIN
-from tclearn.fl.cohort.sources import from_csv
+from tclearn.fl.data import Samples, breast_cancer, samples_digest
+from tclearn.fl.data.columns import ROW_COUNT_MIN
+from tclearn.fl.data.sources import from_csv
 from tclearn.fl.errors import DataError
 
 WORDS = "correct the cell, or add it to data.missing.values if it marks a missing value"

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.fl.cohort import (
+from tclearn.fl.data import (
     BySite,
     Dataset,
     Division,

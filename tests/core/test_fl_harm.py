@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 from scipy.stats import binomtest
 
-from tclearn.fl.cohort import Samples
-from tclearn.fl.harm import better_model, chance_of_loss, implausible_triggers
+from tclearn.fl.backdoor_detection import better_model, chance_of_loss, implausible_triggers
+from tclearn.fl.data import Samples
 
 
 @pytest.mark.parametrize("seed", range(20))

@@ -5,8 +5,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tclearn.fl.adaptive_thresholds import Conformal, StepLengthCheck
 from tclearn.fl.errors import SpecError
-from tclearn.fl.history import Conformal, StepLengthCheck
 
 LOSSES = st.lists(st.integers(-1_000_000, 1_000_000), max_size=12)
 

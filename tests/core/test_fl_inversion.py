@@ -3,7 +3,7 @@
 import numpy as np
 import torch
 
-from tclearn.fl.cohort import Samples, zkfl_pq
+from tclearn.fl.data import Samples, zkfl_pq
 from tclearn.fl.inversion import likeness, revealed
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.kernel import train

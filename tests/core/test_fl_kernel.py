@@ -6,7 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from torch.nn.functional import cross_entropy
 
-from tclearn.fl.cohort import Samples
+from tclearn.fl.data import Samples
 from tclearn.fl.model import ModelSpec, Weights, flatten, initial_weights, logits, unflatten
 from tclearn.fl.training.kernel import row_orders, slice_logits, slices_of, train_slices
 from tclearn.fl.training.numerics import pin

@@ -9,15 +9,15 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.cohort import Samples
+from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError, WeightsError
-from tclearn.fl.marks.alignment import aligned
-from tclearn.fl.marks.fingerprint import fingerprinted, trace
-from tclearn.fl.marks.ownership import BIT_COUNT, embed, extract
-from tclearn.fl.marks.signs import ALPHA, match, named
 from tclearn.fl.model import ModelSpec, Weights, initial_weights, logits, spec_of, to_bytes
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
+from tclearn.fl.watermarking.alignment import aligned
+from tclearn.fl.watermarking.fingerprint import fingerprinted, trace
+from tclearn.fl.watermarking.ownership import BIT_COUNT, embed, extract
+from tclearn.fl.watermarking.signs import ALPHA, match, named
 
 pin()
 
@@ -147,7 +147,7 @@ def test_everybody_who_averaged_a_copy_is_named_and_nobody_else(guilty: int) -> 
 
 def test_with_fair_signs_three_would_leave_no_trace(monkeypatch: pytest.MonkeyPatch) -> None:
     """One bias is one half: what the biases are there for."""
-    monkeypatch.setattr("tclearn.fl.marks.signs._BIAS_COUNT", 1)
+    monkeypatch.setattr("tclearn.fl.watermarking.signs._BIAS_COUNT", 1)
     key = b"f" * 32  # whose biases are not remembered
     copies = [fingerprinted(MODEL, key, member) for member in MEMBERS[:3]]
     leaked = {name: rarer(torch.stack([each[name] for each in copies])) for name in MODEL}

@@ -13,7 +13,8 @@ from hypothesis import strategies as st
 from safetensors.torch import load, save
 from torch import nn
 
-from tclearn.fl.cohort import Samples
+from tclearn.config.models import PARAMETERS_MAX
+from tclearn.fl.data import Samples
 from tclearn.fl.errors import DataError, SpecError, WeightsError
 from tclearn.fl.model import (
     PARAMETER_COUNT_MAX,
@@ -29,7 +30,6 @@ from tclearn.fl.model import (
     unflatten,
 )
 from tclearn.fl.training.numerics import pin
-from tclearn.scenarios.scenario.models import PARAMETERS_MAX
 
 pin()
 

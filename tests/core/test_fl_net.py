@@ -6,8 +6,8 @@ import pytest
 import torch
 from torch import nn
 
-from tclearn.fl.cohort import BySite, Preparation, split
-from tclearn.fl.cohort.scanners import SCANNERS, lesion_odds, scanners
+from tclearn.fl.data import BySite, Preparation, split
+from tclearn.fl.data.scanners import SCANNERS, lesion_odds, scanners
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import (
     ModelSpec,

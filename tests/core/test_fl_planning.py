@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.cohort import Samples
+from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, flatten, initial_weights, logits, unflatten
 from tclearn.fl.planning.dosing import DOSES_GY, WEEKS, DosePlanning

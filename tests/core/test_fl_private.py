@@ -14,11 +14,11 @@ from torch.nn.functional import cross_entropy
 
 from benchmarks import privacy_audit
 from tclearn.fl.accountant import epsilon_of, group_epsilon, noise_for
-from tclearn.fl.cohort import Samples
+from tclearn.fl.data import Samples
+from tclearn.fl.dp import Privacy, clipped_sum, noised, train_privately
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, flatten, initial_weights, logits, spec_of_net, unflatten
 from tclearn.fl.net import net_of
-from tclearn.fl.private import Privacy, clipped_sum, noised, train_privately
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import norm_of

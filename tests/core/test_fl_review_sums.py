@@ -5,9 +5,9 @@ from dataclasses import asdict, replace
 import numpy as np
 import pytest
 
-from tclearn.fl.cohort import Cohort, Samples, Share
-from tclearn.fl.cohort.expert_sets import with_expert_sets
-from tclearn.fl.cohort.review_sums import defects, is_well_formed, table_sums
+from tclearn.fl.data import Cohort, Samples, Share
+from tclearn.fl.data.expert_sets import with_expert_sets
+from tclearn.fl.data.review_sums import defects, is_well_formed, table_sums
 
 
 def drawn(seed, count=200):

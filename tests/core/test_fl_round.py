@@ -5,7 +5,7 @@ import torch
 
 from tclearn.fl.admission import Admission, UpdateStatus, admit, are_too_long, harms
 from tclearn.fl.baselines import baselines
-from tclearn.fl.cohort import Iid, breast_cancer, split
+from tclearn.fl.data import Iid, breast_cancer, split
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.round import Combination, step

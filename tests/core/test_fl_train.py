@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.cohort import Iid, Samples, breast_cancer, split
+from tclearn.fl.data import Iid, Samples, breast_cancer, split
 from tclearn.fl.errors import DataError, SpecError
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.kernel import train

@@ -14,7 +14,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import TensorFileError
 from tclearn.fl.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.candidate import ModelClaim, claim_for
-from tclearn.fl.cohort import Dirichlet, Iid, Partition, Samples, breast_cancer, split
+from tclearn.fl.data import Dirichlet, Iid, Partition, Samples, breast_cancer, split
 from tclearn.fl.errors import DataError, SpecError
 from tclearn.fl.model import ModelSpec, Weights, initial_weights, to_bytes, unflatten
 from tclearn.fl.training.kernel import train

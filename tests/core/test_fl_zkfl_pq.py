@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.cohort import Samples, zkfl_pq
+from tclearn.fl.data import Samples, zkfl_pq
 from tclearn.fl.model import ModelSpec, initial_weights, unflatten
 from tclearn.fl.training.kernel import slices_of, train_slices
 from tclearn.fl.training.numerics import pin

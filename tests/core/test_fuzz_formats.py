@@ -41,7 +41,7 @@ from tclearn.crypto.errors import EncodingError, TensorFileError
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.tensors import read_tensors
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.judgement import (
+from tclearn.ledger.evidence.verify import (
     Equivocation,
     ForkEvidence,
     decode_evidence,

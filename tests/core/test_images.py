@@ -8,8 +8,8 @@ from typing import Any
 import numpy as np
 import pytest
 
-from tclearn.fl.cohort import BySite, Fractions, Iid, divide, split
-from tclearn.fl.cohort.sources import read_files
+from tclearn.fl.data import BySite, Fractions, Iid, divide, split
+from tclearn.fl.data.sources import read_files
 from tclearn.fl.errors import DataError
 
 CHANCE = np.random.default_rng(3)

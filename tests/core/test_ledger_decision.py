@@ -29,7 +29,7 @@ from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.judgement import check_evidence
+from tclearn.ledger.evidence.verify import check_evidence
 from tclearn.ledger.format.block import Block, core_hash, decode_block, encode_block
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.seal import (

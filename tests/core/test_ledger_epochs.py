@@ -13,10 +13,15 @@ from tclearn.ledger.epochs import Epoch, is_due
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.protection import EpochRule
-from tclearn.ledger.hiding.kept_keys import KeptKeys
-from tclearn.ledger.hiding.key_exchange import KeyCard, KeyExchange, agreed_keys, next_secret
-from tclearn.ledger.hiding.keys import EpochKeys
 from tclearn.ledger.membership import founding
+from tclearn.ledger.secure_aggregation.key_exchange import (
+    KeyCard,
+    KeyExchange,
+    agreed_keys,
+    next_secret,
+)
+from tclearn.ledger.secure_aggregation.keys import EpochKeys
+from tclearn.ledger.secure_aggregation.keystore import KeptKeys
 from tclearn.ledger.storage.stores import MemoryJournal
 from tests.core.forge import Forge, grow, start
 from tests.corpus.hidden import epoch as epoch_record

@@ -12,6 +12,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import tclearn.ledger.evidence.files
+from tclearn.cli.commands.audit import evidence as evidence_command
+from tclearn.cli.output import show
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
 from tclearn.consensus.statements import (
     KINDS,
@@ -40,7 +42,8 @@ from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import Algorithm
 from tclearn.ledger.errors import StoreError, Violation
-from tclearn.ledger.evidence.judgement import (
+from tclearn.ledger.evidence.reading import read_evidence_file, read_genesis_file
+from tclearn.ledger.evidence.verify import (
     Conviction,
     Equivocation,
     Evidence,
@@ -49,15 +52,12 @@ from tclearn.ledger.evidence.judgement import (
     decode_evidence,
     encode_evidence,
 )
-from tclearn.ledger.evidence.reading import read_evidence_file, read_genesis_file
 from tclearn.ledger.format.block import Block, core_hash, encode_block
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.format.record import MAGIC, frame
 from tclearn.ledger.format.seal import VoteDetails, VoteSeal
 from tclearn.ledger.format.statement import SIGNED, STATEMENT
 from tclearn.ledger.storage.segments import segment_path
-from tclearn.scenarios.cli.commands.audit import evidence as evidence_command
-from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge
 
 H1, H2, H3, H4 = (NodeId(f"h{number}") for number in range(1, 5))

@@ -17,8 +17,8 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseSum
 from tclearn.ledger.format.block import Block, core_hash
 from tclearn.ledger.format.collection import OWN, CollectionCandidate, decode_pledge
-from tclearn.ledger.hiding.collecting import packet_of
-from tclearn.ledger.hiding.messages import DisputeVectors, SeedMessage
+from tclearn.ledger.secure_aggregation.masking import packet_of
+from tclearn.ledger.secure_aggregation.messages import DisputeVectors, SeedMessage
 from tests.core.openings import MEMBERS, SLOT, Coalition, convicts, founding
 
 VICTIM, ONE, OTHER, OUTSIDE, STRANGER = map(NodeId, ("h2", "h3", "h4", "h5", "nobody"))

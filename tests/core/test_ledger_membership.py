@@ -14,8 +14,8 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.judgement import check_evidence
 from tclearn.ledger.evidence.reading import read_trusted_chain
+from tclearn.ledger.evidence.verify import check_evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import (

@@ -12,13 +12,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tclearn.cli.commands.audit import evidence as evidence_command
+from tclearn.cli.output import show
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import encode
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, audit_run
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.judgement import (
+from tclearn.ledger.evidence.verify import (
     Evidence,
     FalseProof,
     check_evidence,
@@ -41,8 +43,6 @@ from tclearn.ledger.format.norm import (
     proof_context,
 )
 from tclearn.ledger.format.notice import Misconduct
-from tclearn.scenarios.cli.commands.audit import evidence as evidence_command
-from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge, grow, model_bytes, proven, small_rule, start, sum_of
 from tests.corpus.attacks import H1, H2, H3, H4, Attack, put_blob, staged, whole
 from tests.corpus.judge import judged

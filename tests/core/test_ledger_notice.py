@@ -12,7 +12,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, audit_run
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.judgement import (
+from tclearn.ledger.evidence.verify import (
     Evidence,
     ForkEvidence,
     check_evidence,

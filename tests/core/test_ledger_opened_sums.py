@@ -6,8 +6,8 @@ import pytest
 
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import StoreError
-from tclearn.ledger.storage.guards import ConflictError
-from tclearn.ledger.storage.opened_sums import SumState
+from tclearn.ledger.storage.decryption_log import SumState
+from tclearn.ledger.storage.sign_state import ConflictError
 
 SUM, OTHER = sha256(b"a sum"), sha256(b"another")
 

@@ -21,8 +21,8 @@ from tclearn.ledger.evidence.files import (
     FalseSum,
     encode_evidence,
 )
-from tclearn.ledger.evidence.judgement import check_evidence, decode_evidence
 from tclearn.ledger.evidence.opening import author_functional
+from tclearn.ledger.evidence.verify import check_evidence, decode_evidence
 from tclearn.ledger.format.block import core_hash
 from tclearn.ledger.format.collection import (
     OWN,
@@ -31,11 +31,11 @@ from tclearn.ledger.format.collection import (
 )
 from tclearn.ledger.format.norm import check_total
 from tclearn.ledger.format.notice import Misconduct
-from tclearn.ledger.hiding.collecting import holds_packets
-from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage
-from tclearn.ledger.hiding.opening import CollectionOpening
+from tclearn.ledger.secure_aggregation.masking import holds_packets
+from tclearn.ledger.secure_aggregation.messages import AnswerMessage, SeedMessage
+from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
 from tclearn.ledger.state import epoch_of
-from tclearn.scenarios.coalition.sums.colluding_answers import claiming, clearing
+from tclearn.simulation.coalition.aggregation.colluding_answers import claiming, clearing
 from tests.core.forge import values_of
 from tests.core.openings import (
     MEMBERS,

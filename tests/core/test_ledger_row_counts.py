@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.judgement import check_evidence, decode_evidence, encode_evidence
+from tclearn.ledger.evidence.verify import check_evidence, decode_evidence, encode_evidence
 from tclearn.ledger.format.notice import Misconduct
 from tests.core.forge import ROW_COUNT, Forge, model_bytes, start
 from tests.vectors.make import false_count

@@ -11,8 +11,8 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.norm_proof import ProofError, commit, prove, verify
 from tclearn.ledger.format.norm import NormRule, half_spaces, params_of
 from tclearn.ledger.format.update_rules import AdaptiveRule, SearchRule
-from tclearn.ledger.groups import design, draw_groups, fewest_authors
-from tclearn.ledger.search import Roster, Search, SearchStage, feasible, search_after
+from tclearn.ledger.group_testing import design, draw_groups, fewest_authors
+from tclearn.ledger.poisoner_search import Roster, Search, SearchStage, feasible, search_after
 
 from .norm_proof_forger import CONTEXT, secret
 

@@ -16,13 +16,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
-import tclearn.ledger.storage.guards
 import tclearn.ledger.storage.journal
+import tclearn.ledger.storage.sign_state
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import Value, encode
 from tclearn.ledger.errors import LedgerError, StoreError, Violation
 from tclearn.ledger.format.record import HEADER_SIZE, MAGIC, PAYLOAD_SIZE_MAX, frame
-from tclearn.ledger.storage.guards import ConflictError, SignState, WitnessState
+from tclearn.ledger.storage.sign_state import ConflictError, SignState, WitnessState
 from tests.places import CAMPAIGN
 
 KILLS = int(os.environ.get("TCLEARN_KILLS", "15"))
@@ -182,7 +182,7 @@ def test_what_could_not_be_read_back_is_not_written(
 
 
 def test_the_number_of_statements_is_limited(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tclearn.ledger.storage.guards, "ENTRY_COUNT_MAX", 2)
+    monkeypatch.setattr(tclearn.ledger.storage.sign_state, "ENTRY_COUNT_MAX", 2)
     with SignState(path) as guard:
         for slot in (1, 2):
             guard.release(slot, "vote", b"a", fresh)
@@ -543,7 +543,7 @@ PROGRAM = textwrap.dedent(
     import itertools, os, sys
     from pathlib import Path
     import tclearn.ledger.storage.journal
-    from tclearn.ledger.storage.guards import SignState
+    from tclearn.ledger.storage.sign_state import SignState
 
     tclearn.ledger.storage.journal.STALE_COUNT_MAX = 20  # kills fall into the rewriting, too
     guard = SignState(Path(sys.argv[1]))
@@ -653,7 +653,7 @@ def test_the_file_of_a_witness_stays_small(path: Path, monkeypatch: pytest.Monke
 def test_the_number_of_logs_and_their_names_are_limited(
     path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(tclearn.ledger.storage.guards, "ENTRY_COUNT_MAX", 1)
+    monkeypatch.setattr(tclearn.ledger.storage.sign_state, "ENTRY_COUNT_MAX", 1)
     with WitnessState(path) as witness:
         for origin, size, root in (("o" * 300, 1, ROOT), ("o", -1, ROOT), ("o", 1, Digest(b""))):
             with pytest.raises(Violation, match="BAD_SCHEMA"):

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-import tclearn.ledger.storage.guards
 import tclearn.ledger.storage.journal
+import tclearn.ledger.storage.sign_state
 from tclearn.consensus.proofs.forensics import contradiction
 from tclearn.consensus.protocols.scp.order import contradicts, malformed
 from tclearn.consensus.statements import (
@@ -38,7 +38,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.record import frame
 from tclearn.ledger.format.statement import STATEMENT
-from tclearn.ledger.storage.guards import ConflictError, SignState
+from tclearn.ledger.storage.sign_state import ConflictError, SignState
 
 A, B, C = sorted(sha256(letter) for letter in (b"a", b"b", b"c"))
 TRUSTED = sha256(b"quorum set")
@@ -299,7 +299,7 @@ def test_the_longest_statements_that_can_be_recorded_read_back(
 
 
 def test_statements_count_towards_the_limit(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tclearn.ledger.storage.guards, "ENTRY_COUNT_MAX", 3)
+    monkeypatch.setattr(tclearn.ledger.storage.sign_state, "ENTRY_COUNT_MAX", 3)
     with SignState(path) as guard:
         guard.release(1, "update", b"a", fresh)
         release(guard, prepare(1, A))

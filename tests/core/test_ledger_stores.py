@@ -12,8 +12,8 @@ from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import BlobError, StoreError
 from tclearn.ledger.storage import segments
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.ledger.storage.guards import ConflictError, SignState, WitnessState
 from tclearn.ledger.storage.segments import SIGN_STATE_FILE, WITNESS_STATE_FILE
+from tclearn.ledger.storage.sign_state import ConflictError, SignState, WitnessState
 from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, MemoryBlobs, MemoryLedger
 
 A, B = sha256(b"a"), sha256(b"b")

@@ -17,11 +17,11 @@ from tclearn.crypto.encoding import encode
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.record import HEADER_SIZE, MAGIC, checksum, frame
 from tclearn.ledger.format.scalars import INTEGER_MAX
+from tclearn.ledger.storage.decryption_log import SumState
 from tclearn.ledger.storage.frames import ReadError, StoredRecord, TornTail, read_frames
-from tclearn.ledger.storage.guards import SignState
 from tclearn.ledger.storage.journal import CONTENT_SIZE_MAX
-from tclearn.ledger.storage.opened_sums import SumState
 from tclearn.ledger.storage.segments import LedgerWriter, segment_path
+from tclearn.ledger.storage.sign_state import SignState
 
 A = sha256(b"a")
 

@@ -11,7 +11,7 @@ from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import attested
-from tclearn.ledger.evidence.judgement import (
+from tclearn.ledger.evidence.verify import (
     SignedUpdate,
     TwoUpdates,
     check_evidence,

@@ -35,7 +35,7 @@ from tclearn.crypto.masking.field import P, nearest, residues, uniform_words
 from tclearn.crypto.masking.shares import MODULUS, split
 from tclearn.crypto.norm_proof import Params, parameters
 from tclearn.crypto.norm_proof.residues import Ints
-from tclearn.crypto.stretch import stretched
+from tclearn.crypto.prg import stretched
 from tests.core.hidden_sums import pair_seed
 from tests.places import CAMPAIGN
 

@@ -20,10 +20,10 @@ from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseSum, Opening
-from tclearn.ledger.hiding.collecting import MaskedContribution
-from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage
-from tclearn.ledger.hiding.opening import CollectionOpening
-from tclearn.scenarios.coalition.sums.colluding_answers import claiming, clearing
+from tclearn.ledger.secure_aggregation.masking import MaskedContribution
+from tclearn.ledger.secure_aggregation.messages import AnswerMessage, SeedMessage
+from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
+from tclearn.simulation.coalition.aggregation.colluding_answers import claiming, clearing
 from tests.core.openings import (
     MEMBERS,
     RULE,

@@ -8,18 +8,18 @@ from pathlib import Path
 import pytest
 
 from tclearn.crypto import encoding
+from tclearn.crypto.decode_cache import KnownItems
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import DEPTH_MAX, Encoded, decode, encode
 from tclearn.crypto.errors import EncodingError, MerkleError
-from tclearn.crypto.known_items import KnownItems
+from tclearn.crypto.identity_cache import once_per_object
 from tclearn.crypto.merkle import consistency_proof, merkle_root
 from tclearn.crypto.merkle_log import MerkleLog
-from tclearn.crypto.once import once_per_object
 from tclearn.ledger.audit import audit_run
-from tclearn.ledger.authority import authority, check_seal, violation_in
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.block import Block, core_hash
 from tclearn.ledger.format.note_fields import CheckpointError, format_base64, parse_base64
+from tclearn.ledger.seal_verification import authority, check_seal, violation_in
 from tclearn.ledger.storage import recent_blobs
 from tclearn.ledger.storage.recent_blobs import RecentBlobs, RecentFiles
 from tclearn.ledger.storage.stores import MemoryBlobs

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.fl.tables.buffers import mask_array, text_array, to_numpy
+from tclearn.fl.readers.buffers import mask_array, text_array, to_numpy
 
 
 @given(st.lists(st.text()), st.lists(st.booleans()))
@@ -39,8 +39,8 @@ def test_a_csv_file_is_read_without_pandas_and_openpyxl(tmp_path: Path):
     (tmp_path / "t.csv").write_text("".join(["site,age,outcome\n", *rows]), "utf-8")
     code = """
 import sys
-from tclearn.fl.cohort.sources import from_csv
-from tclearn.fl.cohort.spec import TableSpec
+from tclearn.fl.data.sources import from_csv
+from tclearn.fl.data.spec import TableSpec
 rows = len(from_csv(sys.argv[1], TableSpec("outcome", site="site", missing=("NA",))).labels)
 print(rows, {"pandas", "openpyxl"} & sys.modules.keys())
 """

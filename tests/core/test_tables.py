@@ -13,11 +13,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.fl.cohort import Dataset
-from tclearn.fl.cohort.sources import read_files
-from tclearn.fl.cohort.spec import TableSpec
+from tclearn.fl.data import Dataset
+from tclearn.fl.data.sources import read_files
+from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
-from tclearn.fl.tables.delimited import read_delimited
+from tclearn.fl.readers.delimited import read_delimited
 
 NAMES = ("patient_id", "site", "ward", "age", "weight", "outcome")
 SPEC = TableSpec("outcome", site="site", patient="patient_id", categories=("ward",))

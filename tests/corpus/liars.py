@@ -20,8 +20,8 @@ from tclearn.consensus.statements import NO_CANDIDATE, Verdict, Vote
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import StoreError
-from tclearn.ledger.evidence.judgement import Equivocation, encode_evidence
 from tclearn.ledger.evidence.reading import read_genesis_file
+from tclearn.ledger.evidence.verify import Equivocation, encode_evidence
 from tclearn.ledger.format.block import Block, RecordType, core_hash, encode_block
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.checkpoint import format_note

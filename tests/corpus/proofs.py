@@ -12,7 +12,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import encode
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.evidence.judgement import FalseProof, encode_evidence, evidence_subject
+from tclearn.ledger.evidence.verify import FalseProof, encode_evidence, evidence_subject
 from tclearn.ledger.format.attestation import update_attestation
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry

@@ -15,9 +15,9 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import encode
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.merkle import merkle_root
-from tclearn.ledger.audit.kept import EVIDENCE_FOLDER
+from tclearn.ledger.audit.evidence_files import EVIDENCE_FOLDER
 from tclearn.ledger.audit.summary import SUMMARY_FILE, SUMMARY_SIZE_MAX
-from tclearn.ledger.evidence.judgement import Equivocation, encode_evidence, evidence_subject
+from tclearn.ledger.evidence.verify import Equivocation, encode_evidence, evidence_subject
 from tclearn.ledger.format.block import Block, Core, RecordType, core_hash, encode_block
 from tclearn.ledger.format.notice import Action, EvidenceNotice, MembershipNotice, Misconduct
 from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX, frame

@@ -10,17 +10,18 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from types import CodeType
 
-from tclearn.consensus.judging import JudgingNode
 from tclearn.consensus.protocols.authority import AuthorityNode
 from tclearn.consensus.protocols.majority import MajorityNode
-from tclearn.consensus.protocols.pbft import grounds, rules
+from tclearn.consensus.protocols.pbft import justification as grounds
+from tclearn.consensus.protocols.pbft import rules
 from tclearn.consensus.protocols.pbft.log import Log
 from tclearn.consensus.protocols.pbft.node import PbftNode
 from tclearn.consensus.protocols.scp.balloting import Balloting
 from tclearn.consensus.protocols.scp.node import ScpNode
 from tclearn.consensus.protocols.scp.nomination import Nomination
-from tclearn.consensus.protocols.scp.pledges import Pledge
+from tclearn.consensus.protocols.scp.predicates import Pledge
 from tclearn.consensus.protocols.scp.voting import Tally
+from tclearn.consensus.validity import JudgingNode
 
 
 @contextmanager

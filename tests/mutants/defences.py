@@ -65,21 +65,21 @@ _FLAWS = "tests/core/test_crypto_published_flaws.py::test_"
 _MASKS = (
     Defence(
         "the masks of one slot serve in another",
-        "ledger/hiding/keys.py",
+        "ledger/secure_aggregation/keys.py",
         "derived(self.own, _SLOT_LABEL, slot)",
         "derived(self.own, _SLOT_LABEL)",
         _OPENING + "no_mask_serves_twice",
     ),
     Defence(
         "the masks of one run serve in another",
-        "scenarios/coalition/keys.py",
+        "src/tclearn/simulation/coalition/keys.py",
         "[scenario.seed, run, node]",
         "[scenario.seed, node]",
         _EPOCHS + "no_two_runs_have_the_same_secrets",
     ),
     Defence(
         "two members have the seed that two others have",
-        "ledger/hiding/key_exchange.py",
+        "ledger/secure_aggregation/key_exchange.py",
         'body += self._drawn("root", author)',
         'body += self._drawn("root")',
         _KEYS + "every_two_members_have_a_root_that_nobody_else_has",
@@ -118,21 +118,21 @@ _MASKS = (
 _SECRETS = (
     Defence(
         "own seed and pair seeds of one author, from the shares of others",
-        "ledger/hiding/opening.py",
+        "ledger/secure_aggregation/unmasking.py",
         "return (OWN, *(1 + at for at, each in enumerate(partners) if each in open_with))",
         "return tuple(range(1 + len(partners)))",
         _OPENING + "nobody_takes_or_gives_shares_of_what_two_authors_have",
     ),
     Defence(
         "own seed and pair seeds of one author, from itself",
-        "ledger/hiding/opening.py",
+        "ledger/secure_aggregation/unmasking.py",
         "for each in self.summed.outside)\n        return SeedMessage(slot + 1",
         "for each in self._keys.pairs)\n        return SeedMessage(slot + 1",
         _OPENING + "nobody_shows_what_two_authors_have",
     ),
     Defence(
         "an update that came too late is opened by its author's own seed",
-        "ledger/hiding/opening.py",
+        "ledger/secure_aggregation/unmasking.py",
         "if keys is None or keys.node not in self.summed.authors:",
         "if keys is None:",
         _OPENING + "who_is_outside_shows_nothing_of_itself",
@@ -146,14 +146,14 @@ _SECRETS = (
     ),
     Defence(
         "an own seed that was not pledged",
-        "ledger/hiding/opening.py",
+        "ledger/secure_aggregation/unmasking.py",
         "if sha256(message.own_seed) != self.summed.pledge(author).own_seed:",
         "if False:",
         _OPENING + "a_seed_that_was_not_committed_to_is_refused[own seed]",
     ),
     Defence(
         "a silent honest member, and one false share",
-        "ledger/hiding/opening.py",
+        "ledger/secure_aggregation/unmasking.py",
         "check_share(members, author, pledge, holder, number, share)\n        shares = self",
         "shares = self",
         _OPENING + "a_false_share_changes_nothing_and_frames_nobody",
@@ -209,14 +209,14 @@ _SECRETS = (
     ),
     Defence(
         "withheld packets, so that nobody could help a silent author",
-        "ledger/hiding/collecting.py",
+        "ledger/secure_aggregation/masking.py",
         "except (MaskingError, Violation):\n        return False",
         "except (MaskingError, Violation):\n        return True",
         _OPENING + "a_member_without_its_packet_does_not_vote_for_a_collection",
     ),
     Defence(
         "packets with other shares than were pledged",
-        "ledger/hiding/collecting.py",
+        "ledger/secure_aggregation/masking.py",
         "check_packet(body, pledge.shares, len(members), members.index(keys.node))",
         "pass",
         _OPENING + "a_member_without_its_packet_does_not_vote_for_a_collection",
@@ -233,21 +233,21 @@ _SECRETS = (
 _NEW_KEYS = (
     Defence(
         "a leader makes up the root of two others",
-        "scenarios/coalition/hospital/judgement.py",
+        "src/tclearn/simulation/coalition/hospital/validation.py",
         "sound = holds(mine, candidate)",
         "sound = True",
         _EPOCHS + "a_leader_that_makes_up_keys_is_refused",
     ),
     Defence(
         "somebody else shows a key in the name of a member, and reads what is sealed to it",
-        "scenarios/coalition/wire/verifier.py",
+        "src/tclearn/simulation/coalition/wire/verifier.py",
         "self.check_fields(key, CARD_LABEL, card_fields(card, self._chain_id), signature)",
         "pass",
         _EPOCHS + "broken_cards_come_first_and_change_nothing",
     ),
     Defence(
         "a disk that is stolen later opens what was sealed to its owner before",
-        "ledger/hiding/key_exchange.py",
+        "ledger/secure_aggregation/key_exchange.py",
         'return derived(secret, _DRAWN_LABEL, slot, "next")',
         "return secret",
         _KEYS + "a_disk_that_is_stolen_later_opens_no_epoch_before",
@@ -261,21 +261,21 @@ _NEW_KEYS = (
     ),
     Defence(
         "who has left hears what is proposed later",
-        "scenarios/runtime/broadcaster.py",
+        "src/tclearn/simulation/engine/broadcaster.py",
         "if outsiders and message.slot is not None:",
         "if False:",
         _OBSERVERS + "who_has_left_or_not_joined_yet_is_sent_no_models",
     ),
     Defence(
         "who has left gets later models with the blocks that it reads",
-        "scenarios/coalition/hospital/catching_up.py",
+        "src/tclearn/simulation/coalition/hospital/state_sync.py",
         "if secret and request.node not in state.members.nodes:",
         "if False:",
         _OBSERVERS + "who_has_left_or_not_joined_yet_is_sent_no_models",
     ),
     Defence(
         "one member is given another part of the files key than all others",
-        "ledger/hiding/key_exchange.py",
+        "ledger/secure_aggregation/key_exchange.py",
         "or sha256(given) != part:",
         "or not part:",
         "tests/core/test_ledger_epochs.py::"
@@ -300,7 +300,7 @@ _SETS = (
     ),
     Defence(
         "two sums whose difference is one update",
-        "scenarios/coalition/sums/masked.py",
+        "src/tclearn/simulation/coalition/aggregation/masked.py",
         "hides = True",
         "hides = False",
         _OTHERS + "after_a_refused_model_the_others_learn_on_without_who_is_away",
@@ -314,9 +314,9 @@ _SETS = (
     ),
     Defence(
         "seeds are shown before the ledger says whose updates count",
-        "scenarios/coalition/hospital/contributing.py",
+        "src/tclearn/simulation/coalition/hospital/training_round.py",
         "return (Post(slot.config.instances_of(slot.leader), own.message(slot)),)",
-        "from tclearn.ledger.hiding.messages import SeedMessage\n"
+        "from tclearn.ledger.secure_aggregation.messages import SeedMessage\n"
         "        seed = slot.mine.masks.own_seed(slot.number)\n"
         "        early = SeedMessage(slot.number + 1, slot.node, seed)\n"
         "        leaders = slot.config.instances_of(slot.leader)\n"
@@ -388,7 +388,7 @@ _JUDGEMENT = (
     ),
     Defence(
         "who has heard the others says something else of its masks",
-        "ledger/hiding/dispute.py",
+        "ledger/secure_aggregation/dispute.py",
         "self._answers.setdefault(author, message)",
         "self._answers[author] = message",
         _OPENING + "who_has_answered_changes_nothing_once_it_has_heard_the_others",
@@ -441,14 +441,14 @@ _JUDGEMENT = (
 _DRAWS = (
     Defence(
         "two members back one false claim, and nobody contradicts them",
-        "ledger/hiding/dispute.py",
+        "ledger/secure_aggregation/dispute.py",
         "found.closed if found.anybody else self._drawn()",
         "found.closed",
         _OPENING + "two_who_back_one_false_claim_are_convicted_once_their_seed_is_drawn",
     ),
     Defence(
         "a false claim where nobody will look: of who knows the draw",
-        "ledger/hiding/dispute.py",
+        "ledger/secure_aggregation/dispute.py",
         "if shown and author not in self._answers:",
         "if False:",
         _OPENING + "nobody_answers_who_may_know_the_draw",
@@ -469,28 +469,28 @@ _DRAWS = (
     ),
     Defence(
         "the seed of two authors that nobody asked for",
-        "ledger/hiding/dispute.py",
+        "ledger/secure_aggregation/dispute.py",
         "return pair in self.due or not self._shown",
         "return True",
         _OPENING + "the_seed_of_two_authors_counts_only_if_it_is_due",
     ),
     Defence(
         "two liars keep back the seed that was drawn",
-        "ledger/hiding/opening.py",
+        "ledger/secure_aggregation/unmasking.py",
         "*(each for pair in due if author in pair for each in pair)",
         "*()",
         _ROUNDS + "who_does_not_show_a_seed_that_was_drawn_is_convicted_all_the_same",
     ),
     Defence(
         "nobody says who is silent in a dispute",
-        "scenarios/coalition/sums/unmasking.py",
+        "src/tclearn/simulation/coalition/aggregation/unmasking.py",
         "late = sorted(self._progress.owing - self._progress.late, key=natural)",
         "late = list[NodeId]()",
         _ROUNDS + "who_says_nothing_in_a_dispute_is_named_as_silent",
     ),
     Defence(
         "seeds part the honest authors, and nobody outside notices",
-        "scenarios/coalition/monitor/secrecy.py",
+        "src/tclearn/simulation/coalition/monitor/secrecy.py",
         "elif len(groups) > 1:",
         "elif False:",
         _ROUNDS + "secrecy_is_violated_once_liars_can_open_a_smaller_sum",
@@ -500,21 +500,21 @@ _DRAWS = (
 _TWICE = (
     Defence(
         "who crashes signs anew what it had signed",
-        "scenarios/coalition/wire/signer.py",
+        "src/tclearn/simulation/coalition/wire/signer.py",
         'return self._release(slot, "update", needed.label, needed.fields)',
         "return sign_value(self._key, needed.label, needed.fields)",
         _ROUNDS + "who_crashes_hands_in_the_same_update_with_the_same_signature",
     ),
     Defence(
         "two updates are signed for one slot, and nobody compares them",
-        "scenarios/coalition/state/evidence_pool.py",
+        "src/tclearn/simulation/coalition/state/evidence_pool.py",
         "elif first[0] != said and entry.author != self._node:",
         "elif False:",
         _ROUNDS + "who_signs_two_updates_for_one_slot_is_named[hidden]",
     ),
     Defence(
         "one signed update is written in two ways, and convicts an honest author",
-        "ledger/evidence/judgement.py",
+        "ledger/evidence/verify.py",
         "if attested(pair[0]) == attested(pair[1]):",
         "if pair[0] == pair[1]:",
         "tests/core/test_ledger_two_updates.py::"
@@ -522,7 +522,7 @@ _TWICE = (
     ),
     Defence(
         "an update in the name of an honest author is its second one",
-        "ledger/evidence/judgement.py",
+        "ledger/evidence/verify.py",
         "for each in pair:\n        _check_update_signed(each, court)",
         "_check_update_signed(pair[0], court)",
         "tests/core/test_ledger_two_updates.py::"
@@ -561,7 +561,7 @@ _SESSIONS = (
     ),
     Defence(
         "the key of one message opens another",
-        "scenarios/runs/wiretap.py",
+        "src/tclearn/simulation/runs/wiretap.py",
         'self._secret("message", self._sent_count)',
         'self._secret("message")',
         _OBSERVERS + "what_others_tell_each_other_opens_with_no_key_that_two_hospitals_have",
@@ -585,35 +585,35 @@ _SESSIONS = (
 _SIX_STEPS = (
     Defence(
         "a certified hospital certifies others",
-        "crypto/classical/authority.py",
+        "crypto/pki/authority.py",
         "if not constraints.ca:",
         "if False:",
         _CLASSICAL + "a_certificate_serves_its_name_for_its_time_by_its_authority",
     ),
     Defence(
         "the certificate of another authority",
-        "crypto/classical/authority.py",
+        "crypto/pki/authority.py",
         "leaf.verify_directly_issued_by(root)",
         "pass",
         _CLASSICAL + "a_certificate_serves_its_name_for_its_time_by_its_authority",
     ),
     Defence(
         "the last records of a source are left out",
-        "crypto/classical/steps.py",
+        "crypto/pki/steps.py",
         "encode([_BATCH_LABEL, run, source, number, count])",
         "encode([_BATCH_LABEL, run, source, number])",
         _CLASSICAL + "whatever_is_done_to_a_delivery_is_seen",
     ),
     Defence(
         "records that another source has signed",
-        "crypto/classical/steps.py",
+        "crypto/pki/steps.py",
         "if not suite.is_signed(source_key, batch.signature, about + batch.digest):",
         "if False:",
         _CLASSICAL + "whatever_is_done_to_a_delivery_is_seen",
     ),
     Defence(
         "another model than the learner has signed",
-        "crypto/classical/steps.py",
+        "crypto/pki/steps.py",
         "if sha256(signed.model) != signed.digest:",
         "if False:",
         _CLASSICAL + "a_model_that_the_learner_did_not_sign_is_refused",
@@ -651,35 +651,35 @@ _JOINT_KEY = (
     ),
     Defence(
         "a leader has a single encrypted update opened",
-        "scenarios/coalition/sums/decryption.py",
+        "src/tclearn/simulation/coalition/aggregation/decryption.py",
         "if len(authors) < keys.quorum:",
         "if not authors:",
         _ENCRYPTING + "a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot",
     ),
     Defence(
         "a leader has one encrypted update opened under the names of several authors",
-        "scenarios/coalition/wire/verifier.py",
+        "src/tclearn/simulation/coalition/wire/verifier.py",
         "self.check_fields(key_of(term.author, members), TERM_LABEL, fields, term.signature)",
         "pass",
         _ENCRYPTING + "a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot",
     ),
     Defence(
         "two encrypted sums whose difference is one update",
-        "scenarios/coalition/sums/encrypted.py",
+        "src/tclearn/simulation/coalition/aggregation/encrypted.py",
         "hides = True",
         "hides = False",
         _OTHERS + "two_sums_under_a_joint_key_do_not_say_their_difference",
     ),
     Defence(
         "a leader has two sums opened in one slot",
-        "scenarios/coalition/sums/encrypted.py",
+        "src/tclearn/simulation/coalition/aggregation/encrypted.py",
         'raise Violation("BAD_PAYLOAD", "one sum to open in a slot", "another") from None',
         "pass",
         _ENCRYPTING + "a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot",
     ),
     Defence(
         "a false part of a decryption in the name of an honest holder",
-        "scenarios/coalition/sums/encrypted.py",
+        "src/tclearn/simulation/coalition/aggregation/encrypted.py",
         "self._slot.verifier.check_part(part, request, found.sum.name, state.members)",
         "pass",
         _ENCRYPTING + "nobody_is_suspected_for_a_part_that_another_made_up",
@@ -693,28 +693,28 @@ _JOINT_KEY = (
     ),
     Defence(
         "one encrypted sum is opened by any number of sets of holders",
-        "scenarios/coalition/wire/signer.py",
+        "src/tclearn/simulation/coalition/wire/signer.py",
         "except ConflictError:\n            return None\n\n    def forget_before",
         'except ConflictError:\n            return b"again"\n\n    def forget_before',
         _ENCRYPTING + "a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot",
     ),
     Defence(
         "a false part of a decryption loses the round",
-        "scenarios/coalition/sums/encrypted.py",
+        "src/tclearn/simulation/coalition/aggregation/encrypted.py",
         "again = self._ask_others(found)",
         "again: Effects = ()",
         _ENCRYPTING + "a_holder_that_gives_false_parts_is_suspected_and_costs_no_round",
     ),
     Defence(
         "the crash of a leader loses an encrypted sum",
-        "scenarios/coalition/sums/encrypted.py",
+        "src/tclearn/simulation/coalition/aggregation/encrypted.py",
         "if asked is None or asked[0] != self._slot.number:",
         "if True:",
         _ENCRYPTING + "a_crash_while_a_sum_is_opened_loses_nothing[its leader is answered]",
     ),
     Defence(
         "a malformed ciphertext gives the joint key away: refused where members may be liars",
-        "scenarios/scenario/protection_checks.py",
+        "src/tclearn/config/protection_checks.py",
         'if trust == "C" and mode != "masking":',
         'if trust == "C" and mode not in ("masking", "he-threshold"):',
         _OBSERVERS + "what_cannot_protect_is_refused_with_the_reason",
@@ -806,7 +806,7 @@ _SEARCH_AND_BUDGET = (
     ),
     Defence(
         "group sums whose difference reveals an update",
-        "ledger/groups.py",
+        "ledger/group_testing.py",
         "if pivot is not None:",
         "if False:",
         _SEARCH + "the_fewest_authors_are_those_that_brute_force_finds_by_rank",
@@ -820,7 +820,7 @@ _SEARCH_AND_BUDGET = (
     ),
     Defence(
         "a resumed run that forgets its privacy loss",
-        "scenarios/coalition/conclusion.py",
+        "src/tclearn/simulation/coalition/collect_results.py",
         "max(member.booked_count,",
         "max(0,",
         "tests/system/test_coalition_budget.py::"

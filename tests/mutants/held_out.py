@@ -1,11 +1,12 @@
 """Ten mutants that aim at safety, written after the searches, which were not tuned to them."""
 
-from tclearn.consensus.judging import JudgingNode
 from tclearn.consensus.protocols.majority import MajorityNode
-from tclearn.consensus.protocols.pbft import grounds, rules
+from tclearn.consensus.protocols.pbft import justification as grounds
+from tclearn.consensus.protocols.pbft import rules
 from tclearn.consensus.protocols.pbft.node import PbftNode
 from tclearn.consensus.protocols.scp import phases
 from tclearn.consensus.protocols.scp.balloting import Balloting
+from tclearn.consensus.validity import JudgingNode
 from tests.mutants.catalogue import mutant
 
 _MUTANTS = (

@@ -6,7 +6,7 @@ The mutant is applied on import, because the workers of a study import this modu
 import os
 from contextlib import ExitStack
 
-from tclearn.scenarios.cli.main import main
+from tclearn.cli.main import main
 from tests.mutants.catalogue import MUTANTS
 from tests.mutants.held_out import HELD_OUT
 

@@ -14,7 +14,7 @@ from types import MappingProxyType
 from typing import IO, Any
 from unittest.mock import patch
 
-from tclearn.scenarios.cli.main import run
+from tclearn.cli.main import run
 
 PROGRAM = Path(sys.executable).with_name("tclearn")
 TIME_LIMIT_S = 300

@@ -9,9 +9,9 @@ import shutil
 
 import pytest
 
-from tclearn.scenarios.scenario.data import read_data
-from tclearn.scenarios.scenario.delay_files import read_delays
-from tclearn.scenarios.scenario.load import load
+from tclearn.config.data import read_data
+from tclearn.config.delay_files import read_delays
+from tclearn.config.load import load
 from tests.places import SHARED, needs
 from tests.product.program import called, one_object
 

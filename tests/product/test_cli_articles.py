@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from tclearn import load_run
-from tclearn.crypto.classical import ClassicalSuite
+from tclearn.analysis.run_measurements import measure
+from tclearn.analysis.security_scores import dimensions
+from tclearn.crypto.pki import ClassicalSuite
 from tclearn.fl.training.numerics import pin
-from tclearn.scenarios.reports.dimensions import dimensions
-from tclearn.scenarios.reports.measured import measure
-from tclearn.scenarios.runs.summary import WireBytes
+from tclearn.simulation.runs.summary import WireBytes
 from tests.places import CAMPAIGN
 from tests.product.program import one_object, tclearn
 

@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from tclearn import load_run
+from tclearn.analysis.replay.comparison import RUNS_MAX, ComparisonRow, compare
+from tclearn.cli.commands.reports import compare as compare_command
+from tclearn.cli.output import show
+from tclearn.config.errors import ScenarioError
 from tclearn.ledger.format.block import core_hash, decode_block, encode_block
 from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_records
-from tclearn.scenarios.cli.commands.reports import compare as compare_command
-from tclearn.scenarios.cli.output import show
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.replay.comparison import RUNS_MAX, ComparisonRow, compare
 from tests.product.program import one_object, tclearn
 from tests.system.recorded import END, recorded
 

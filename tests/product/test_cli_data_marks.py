@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tclearn.fl.cohort.recipes import _WDBC
+from tclearn.fl.data.builtin_datasets import _WDBC
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
 from tests.core.test_fl_data_marks import smooth
 from tests.product.program import called

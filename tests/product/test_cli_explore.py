@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.scenarios.system.signals import say
+from tclearn.osutil.signals import say
 from tests.product.program import environment, one_object, tclearn
 
 BROKEN = "l0/t1/AAABBB/000111"
@@ -109,8 +109,8 @@ def test_a_sound_case_can_be_played(tmp_path: Path) -> None:
 
 def case_of(values: str) -> str:
     """A case of the quickstart, whatever its protocol."""
-    from tclearn.scenarios.exploration.system import system_of
-    from tclearn.scenarios.scenario.load import load
+    from tclearn.analysis.exploration.system import system_of
+    from tclearn.config.load import load
 
     return f"l{int(system_of(load('quickstart')).led)}/t0/{values}"
 
@@ -144,8 +144,8 @@ def test_ctrl_c_says_what_was_covered_so_far(
         say(line)
         signal.raise_signal(signal.SIGINT)
 
-    monkeypatch.setattr("tclearn.scenarios.cli.bar.SILENCE_MAX_S", 0)
-    monkeypatch.setattr("tclearn.scenarios.cli.bar.say", interrupted)
+    monkeypatch.setattr("tclearn.cli.bar.SILENCE_MAX_S", 0)
+    monkeypatch.setattr("tclearn.cli.bar.say", interrupted)
     (tmp_path / "small.yaml").write_text(SMALL)
     words = ("--span", "1", "--rounds", "6", "--limit", "5 min")
     done = tclearn("explore", "small.yaml", *words, cwd=tmp_path)

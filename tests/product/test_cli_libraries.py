@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.scenarios.cli.doctor import PARTS, _packages
-from tclearn.scenarios.cli.libraries import MODULES, failures, unloadable
+from tclearn.cli.doctor import PARTS, _packages
+from tclearn.cli.libraries import MODULES, failures, unloadable
 from tests.places import ROOT
 from tests.product.program import environment, one_object, tclearn
 
@@ -79,7 +79,7 @@ def test_doctor_knows_every_optional_part_and_how_to_get_it(
     assert offered - {"dev", "test"} == set(PARTS)
     report = one_object(tclearn("doctor", "--json", cwd=tmp_path).stdout)
     assert report["optional"].keys() == PARTS.keys()
-    monkeypatch.setattr("tclearn.scenarios.cli.doctor._version", lambda name: None)
+    monkeypatch.setattr("tclearn.cli.doctor._version", lambda name: None)
     shown = tclearn("doctor", cwd=tmp_path)
     assert shown.returncode == 2
     for packages in ("ortools python-sat", "distributed", "cryptography "):

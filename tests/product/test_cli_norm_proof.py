@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.cli import norm_proof
-from tclearn.scenarios.cli.output import show
+from tclearn.cli import norm_proof
+from tclearn.cli.output import show
 from tests.product.program import one_object, tclearn
 
 CHEATS = [

@@ -137,7 +137,7 @@ def test_what_is_wrong_with_a_protocol_is_a_sentence_with_its_line(
     text, sentence = WRONG_PROTOCOLS[way]
     (tmp_path / "mine.py").write_text(dedent(text))
     (tmp_path / "mine.yaml").write_text(SCENARIO)
-    monkeypatch.setattr("tclearn.scenarios.runtime.own_protocol.STEP_SECONDS_MAX", 0.2)
+    monkeypatch.setattr("tclearn.simulation.engine.protocol_plugin.STEP_SECONDS_MAX", 0.2)
     status, out, err = called("explore", tmp_path / "mine.yaml", "--limit", "20", "--allow-code")
     assert (status, out) == (2, "")
     first, *more = err.splitlines()

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tclearn.scenarios.cli import bar
+from tclearn.cli import bar
 
 
 def test_without_a_terminal_there_is_a_line_now_and_then(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from tclearn.scenarios.cli.app import app
-from tclearn.scenarios.studies.plan import plan
-from tclearn.scenarios.studies.source import load
-from tclearn.scenarios.trust.errors import TrustError
+from tclearn.analysis.quorums.errors import TrustError
+from tclearn.cli.app import app
+from tclearn.studies.plan import plan
+from tclearn.studies.source import load
 from tests.product.program import called, one_object, tclearn
 
 
@@ -185,7 +185,7 @@ def test_help_has_examples(tmp_path: Path) -> None:
 
 def test_the_command_loads_neither_torch_nor_simpy() -> None:
     code = (
-        "import sys; import tclearn.scenarios.views.quorums;"
+        "import sys; import tclearn.reports.console.quorums;"
         "assert not {'torch', 'simpy', 'vl_convert', 'ortools'} & set(sys.modules)"
     )
     subprocess.run([sys.executable, "-c", code], check=True)

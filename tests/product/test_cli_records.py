@@ -6,8 +6,8 @@ import shutil
 import numpy as np
 import pytest
 
-from tclearn.scenarios.scenario.data import timeline_of
-from tclearn.scenarios.scenario.load import load, scenario_digest
+from tclearn.config.data import timeline_of
+from tclearn.config.load import load, scenario_digest
 from tests.product.program import tclearn
 
 SCENARIO = """scenario: visits

@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 
 from tclearn import load_run
+from tclearn.cli.commands.reports import replay as replay_command
+from tclearn.cli.commands.reports import sees as sees_command
+from tclearn.cli.output import show
+from tclearn.config.errors import ScenarioError
+from tclearn.config.provenance import Provenance
 from tclearn.crypto.digest import sha256
-from tclearn.scenarios.cli.commands.reports import replay as replay_command
-from tclearn.scenarios.cli.commands.reports import sees as sees_command
-from tclearn.scenarios.cli.output import show
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario.provenance import Provenance
-from tclearn.scenarios.views.replay import HEAD_COUNT, TAIL_COUNT
+from tclearn.reports.console.replay import HEAD_COUNT, TAIL_COUNT
 from tests.product.program import in_a_process, one_object, tclearn
 from tests.system.recorded import END, recorded
 
@@ -132,7 +132,7 @@ def test_another_scenario_in_the_directory_is_named_and_nothing_is_run(
 def test_a_run_of_other_versions_is_incomplete(
     run: Path, replayed: Replayed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from tclearn.scenarios.runs import inputs
+    from tclearn.simulation.runs import inputs
 
     here = Provenance({"torch": "0"}, sha256(b"sources"))
     monkeypatch.setattr(inputs, "provenance", lambda: here)
@@ -237,8 +237,8 @@ def test_people_read_a_line_for_each_slot_and_one_slot_in_full(
 def test_what_is_too_long_is_left_out_and_said(
     small: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("tclearn.scenarios.views.replay.TAIL_COUNT", 5)
-    monkeypatch.setattr("tclearn.scenarios.views.replay.HEAD_COUNT", 3)
+    monkeypatch.setattr("tclearn.reports.console.replay.TAIL_COUNT", 5)
+    monkeypatch.setattr("tclearn.reports.console.replay.HEAD_COUNT", 3)
     assert HEAD_COUNT + TAIL_COUNT > 100
     show(replay_command(small, 2, "hospital-1"))
     lines = capfd.readouterr().out.splitlines()

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 from ruamel.yaml import YAML
 
-from tclearn.scenarios.cli.commands.runs import run as run_command
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario.load import library
+from tclearn.cli.commands.runs import run as run_command
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import library
 from tests.places import CAMPAIGN
 from tests.product.program import (
     PROGRAM,

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
+from tclearn.cli.main import fail
+from tclearn.cli.output import OutputError, ReaderGone, console, show
+from tclearn.formatting.parts import Output, Verbatim
 from tclearn.ledger.errors import StoreError
-from tclearn.scenarios.cli.main import fail
-from tclearn.scenarios.cli.output import OutputError, ReaderGone, console, show
-from tclearn.scenarios.runtime.directory import RunDirectory
-from tclearn.scenarios.text.parts import Output, Verbatim
+from tclearn.simulation.engine.directory import RunDirectory
 
 
 def refusing(number: int) -> Callable[..., Any]:

@@ -6,17 +6,17 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tclearn.fl.cohort.ageing import ageing
-from tclearn.scenarios.reports.screening_part import screening_section
-from tclearn.scenarios.runs.results import load_run
-from tclearn.scenarios.screening.trial import auc
+from tclearn.fl.data.ageing import ageing
+from tclearn.reports.screening_part import screening_section
+from tclearn.simulation.runs.results import load_run
+from tclearn.simulation.screening.trial import auc
 from tests.product.program import called, summary, tclearn
 
 
 @pytest.fixture(autouse=True)
 def one_vault(monkeypatch: pytest.MonkeyPatch) -> None:
     """Keep one vault and not three: each takes a third of a second."""
-    monkeypatch.setattr("tclearn.scenarios.screening.years.PERSONS", 1)
+    monkeypatch.setattr("tclearn.simulation.screening.years.PERSONS", 1)
 
 
 @pytest.mark.parametrize(("cohort", "model"), [("breast-cancer", "mlp"), ("ageing", "logistic")])

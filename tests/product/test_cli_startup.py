@@ -6,9 +6,9 @@ import sys
 import pytest
 from typer.testing import CliRunner
 
-from tclearn.scenarios.cli.app import app
-from tclearn.scenarios.cli.startup import SHORTCUTS, app_for
-from tclearn.scenarios.system.collector import THRESHOLDS
+from tclearn.cli.app import app
+from tclearn.cli.startup import SHORTCUTS, app_for
+from tclearn.osutil.gc_tuning import THRESHOLDS
 from tests.product.program import called, one_object
 
 
@@ -24,7 +24,7 @@ def test_the_command_configures_the_collector_and_the_import_does_not():
     code = """
 import atexit, gc, sys
 before = gc.get_threshold(), gc.get_freeze_count()
-import tclearn.scenarios.cli.app
+import tclearn.cli.app
 assert (gc.get_threshold(), gc.get_freeze_count()) == before
 atexit.register(lambda: print(gc.get_threshold()[0], gc.get_freeze_count() > before[1]))
 tclearn.main()
@@ -58,7 +58,7 @@ def test_the_quick_doctor_loads_no_library_and_says_so(tmp_path, monkeypatch):
 def test_imported_objects_are_frozen_and_later_garbage_is_collected():
     code = """
 import gc, weakref
-from tclearn.scenarios.system.collector import collect_rarely
+from tclearn.osutil.gc_tuning import collect_rarely
 collect_rarely()
 import asyncio
 gc.collect()
@@ -73,7 +73,7 @@ print(frozen > 10_000, alive())
 
 
 def test_doctor_points_to_the_page_of_pytorch_and_names_no_address(monkeypatch):
-    monkeypatch.setattr("tclearn.scenarios.cli.doctor.failures", lambda _: {"torch": "broken"})
+    monkeypatch.setattr("tclearn.cli.doctor.failures", lambda _: {"torch": "broken"})
     status, text, _ = called("doctor")
     advice = " ".join(text.partition("torch cannot be loaded")[2].partition("\n\n")[0].split())
     assert (status, '"Get Started"' in advice, "://" in advice) == (2, True, False)

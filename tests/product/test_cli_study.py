@@ -8,18 +8,18 @@ from typing import Any
 
 import pytest
 
+from tclearn.cli.commands import studies
+from tclearn.config.errors import SimulationError
+from tclearn.config.load import parse
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import StoreError
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.run import run_trial
-from tclearn.scenarios.agreement.text import from_text
-from tclearn.scenarios.cli.commands import studies
-from tclearn.scenarios.errors import SimulationError
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.studies import running
-from tclearn.scenarios.studies.errors import StudyError
-from tclearn.scenarios.studies.reproducing import replication_yaml
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.run import run_trial
+from tclearn.simulation.consensus_only.text import from_text
+from tclearn.simulation.engine.findings import Status
+from tclearn.studies import running
+from tclearn.studies.errors import StudyError
+from tclearn.studies.reproducing import replication_yaml
 from tests.product.program import ended, one_object, started, tclearn
 from tests.system.studies import RATES, SMALL, files
 
@@ -237,7 +237,7 @@ def test_a_study_of_other_sources_is_another_one(
     monkeypatch.chdir(tmp_path)
     Path("x.yaml").write_text(RATES)
     assert study("replications=1") == 0
-    monkeypatch.setattr("tclearn.scenarios.studies.cell.sources", lambda: sha256(b"after a commit"))
+    monkeypatch.setattr("tclearn.studies.cell.sources", lambda: sha256(b"after a commit"))
     Path("s-2").mkdir()
     with pytest.raises(StudyError, match="of another version: made with sources ") as refusal:
         study("replications=1", resume=True)

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.scenarios.scenario import load as scenarios
-from tclearn.scenarios.studies import source
+from tclearn.config import load as scenarios
+from tclearn.studies import source
 from tests.product.program import environment, one_object, tclearn
 
 HEAVY = ("torch", "numpy", "scipy", "pandas", "networkx", "simpy")

@@ -17,8 +17,8 @@ from typer.main import get_command
 from typer.testing import CliRunner
 
 from tclearn import __version__
-from tclearn.scenarios.cli.app import app
-from tclearn.scenarios.scenario.scenario import ROUNDS_MAX, SEED_MAX
+from tclearn.cli.app import app
+from tclearn.config.scenario import ROUNDS_MAX, SEED_MAX
 from tests.product.program import PROGRAM, environment, in_a_process, one_object, tclearn
 
 TOO_LARGE = str(SEED_MAX + 1)
@@ -259,9 +259,7 @@ def test_a_pipe_gets_no_escape_codes(
 def test_doctor_says_when_no_library_would_sign(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(
-        "tclearn.scenarios.cli.doctor.failures", lambda _: {}
-    )  # loads every library
+    monkeypatch.setattr("tclearn.cli.doctor.failures", lambda _: {})  # loads every library
     done = tclearn("doctor", "--json", cwd=tmp_path, variables={"TCLEARN_SIGNATURES": "nonsense"})
     assert (done.returncode, done.stderr) == (2, "")
     report = one_object(done.stdout)
@@ -272,8 +270,8 @@ def test_doctor_says_when_no_library_would_sign(
 @pytest.mark.parametrize(
     "code",
     [
-        "import tclearn.scenarios.views.audit",
-        "import tclearn.scenarios.cli as c; sys.argv[1:] = ['-h']; atexit.register(show); c.main()",
+        "import tclearn.reports.console.audit",
+        "import tclearn.cli as c; sys.argv[1:] = ['-h']; atexit.register(show); c.main()",
     ],
     ids=["audit", "help"],
 )

@@ -18,8 +18,8 @@ import tclearn
 from tclearn.fl.errors import VaultError
 from tclearn.fl.screening.knowledge import readable
 from tclearn.fl.screening.vault import PARAMETERS, plaintexts
-from tclearn.scenarios.screening.vault import files
-from tclearn.scenarios.screening.vault.owner import VaultOwner
+from tclearn.simulation.screening.vault import files
+from tclearn.simulation.screening.vault.owner import VaultOwner
 from tests.product.program import tclearn as program
 
 VISITS = pd.DataFrame(

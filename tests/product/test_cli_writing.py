@@ -15,11 +15,11 @@ from unittest.mock import patch
 
 import pytest
 
+from tclearn.formatting.markup import PAGE_BEGINNING
+from tclearn.formatting.shell import command_line
 from tclearn.ledger.format.checkpoint import format_note
 from tclearn.ledger.storage.segments import CHECKPOINT_FILE
-from tclearn.scenarios.system.files import write_page
-from tclearn.scenarios.text.markup import PAGE_BEGINNING
-from tclearn.scenarios.text.shell import command_line
+from tclearn.osutil.files import write_page
 from tests.core.forge import Forge
 from tests.corpus.attacks import H1, H2, H3, H4, cosigned, head
 from tests.product.program import tclearn

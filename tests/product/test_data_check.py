@@ -9,8 +9,8 @@ import pandas as pd
 import pytest
 
 import tclearn
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario.load import load
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import load
 from tests.core.test_fl_tables import written
 from tests.product.program import called
 
@@ -197,7 +197,7 @@ def test_a_file_is_found_by_its_name_however_that_is_stored(
 
 
 def test_a_scenario_without_the_later_keys_has_the_digest_that_it_had() -> None:
-    from tclearn.scenarios.scenario.load import scenario_digest
+    from tclearn.config.load import scenario_digest
 
     # As a3abdcc has them.
     described = "description=Five hospitals learn in turn; one poisons from round 4 and is refused."
@@ -208,7 +208,7 @@ def test_a_scenario_without_the_later_keys_has_the_digest_that_it_had() -> None:
 
 
 def test_a_later_key_that_is_used_changes_the_digest() -> None:
-    from tclearn.scenarios.scenario.load import scenario_digest
+    from tclearn.config.load import scenario_digest
 
     settings = ("data.expert_fraction=10 %", "faults.0.stolen_key=true", "expect.budget=any")
     digests = {scenario_digest(load("quickstart", [each])) for each in (*settings, "seed=42")}
@@ -216,8 +216,8 @@ def test_a_later_key_that_is_used_changes_the_digest() -> None:
 
 
 def test_a_misnamed_later_key_is_refused() -> None:
-    from tclearn.scenarios.scenario.data_section import DataSection
-    from tclearn.scenarios.scenario.later_keys import later_keys
+    from tclearn.config.data_section import DataSection
+    from tclearn.config.digest_defaults import later_keys
 
     with pytest.raises(LookupError, match="DataSection has no key 'expert_fraction_ppm'"):
         later_keys({DataSection: {"expert_fraction_ppm": 0}})

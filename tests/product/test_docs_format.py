@@ -792,7 +792,7 @@ def test_the_vectors_are_what_the_code_makes() -> None:
 
 def test_the_page_lists_every_code_of_the_ledger_and_no_other() -> None:
     used = set()
-    for folder in ("ledger", "scenarios/replay", "scenarios/runs"):
+    for folder in ("ledger", "src/tclearn/analysis/replay", "src/tclearn/simulation/runs"):
         for text in texts(ROOT / folder):
             used.update(re.findall(rf"^{CODE}$", text))
     listed = set(re.findall(rf"`({CODE})`", AUDITING.split("## Finding codes")[1]))

@@ -241,9 +241,9 @@ def test_the_page_on_scenarios_names_every_key_of_a_cost_profile() -> None:
 
 
 def test_the_examples_on_the_page_on_studies_are_read() -> None:
-    from tclearn.scenarios.scenario.yaml_places import Tree, read_yaml
-    from tclearn.scenarios.studies.plan import plan
-    from tclearn.scenarios.studies.source import load, parse
+    from tclearn.config.yaml_loader import Tree, read_yaml
+    from tclearn.studies.plan import plan
+    from tclearn.studies.source import load, parse
 
     text = (ROOT / "docs" / "studies.md").read_text("utf-8")
     for example in re.findall(r"^```yaml\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
@@ -278,7 +278,7 @@ def test_the_complete_example_runs_as_the_page_says(tmp_path: Path) -> None:
 
 
 def test_the_overrides_on_the_page_are_accepted() -> None:
-    from tclearn.scenarios.scenario.load import load
+    from tclearn.config.load import load
 
     text = (ROOT / "docs" / "scenarios.md").read_text("utf-8")
     for block in console_blocks(text):
@@ -293,7 +293,7 @@ def test_the_default_cost_profile_names_the_command_that_measured_it() -> None:
     from dataclasses import fields
 
     from benchmarks.cost_profile import document
-    from tclearn.scenarios.coalition.costs import PROFILES, CostProfile, load_profile
+    from tclearn.simulation.coalition.costs import PROFILES, CostProfile, load_profile
 
     text = (PROFILES / "default.yaml").read_text("utf-8")
     profile = load_profile("default")

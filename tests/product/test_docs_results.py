@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
+from tclearn.config.provenance import digest_of_modules
 from tclearn.crypto.digest import sha256
-from tclearn.scenarios.scenario.provenance import digest_of_modules
-from tclearn.scenarios.studies.plan import plan
-from tclearn.scenarios.studies.source import library, load
+from tclearn.studies.plan import plan
+from tclearn.studies.source import library, load
 from tests.places import ROOT
 from tests.system.studies import RATES
 
@@ -98,8 +98,8 @@ def test_only_a_committed_study_with_committed_sources_is_kept(results, tmp_path
     def sources(content):
         return digest_of_modules([("scenarios/a.py", sha256(content))]).hex()[:16]
 
-    (tmp_path / "scenarios/studies/library").mkdir(parents=True)
-    (tmp_path / "scenarios/studies/library/rates.yaml").write_text(RATES, "utf-8")
+    (tmp_path / "scenarios/studies").mkdir(parents=True)
+    (tmp_path / "scenarios/studies/rates.yaml").write_text(RATES, "utf-8")
     git("init")
     for content in ("old", "new"):
         (tmp_path / "scenarios/a.py").write_text(content, "utf-8")

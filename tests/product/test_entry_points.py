@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 import tclearn as api
-from tclearn.scenarios.scenario import document, source
-from tclearn.scenarios.scenario.source import given_document
+from tclearn.config import document, source
+from tclearn.config.source import given_document
 from tests.product.program import one_object, tclearn
 from tests.system.studies import RATES
 
@@ -62,6 +62,6 @@ def test_an_unexpected_end_of_file_is_not_taken_for_a_verdict(monkeypatch):
     def truncated(_):
         raise EOFError("marshal data too short")
 
-    monkeypatch.setattr("tclearn.scenarios.cli.commands.catalog.entries", truncated)
+    monkeypatch.setattr("tclearn.cli.commands.catalog.entries", truncated)
     with pytest.raises(RuntimeError, match="marshal data too short"):
         tclearn("list")

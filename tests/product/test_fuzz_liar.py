@@ -14,20 +14,20 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.config.load import library
 from tclearn.consensus.statements import Vote, signing_fields
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.envelope import Signed, sign_value
 from tclearn.crypto.keys.identity import NodeId, natural
-from tclearn.ledger.evidence.judgement import Equivocation, encode_evidence
+from tclearn.ledger.evidence.verify import Equivocation, encode_evidence
 from tclearn.ledger.format.block import Block, RecordType, decode_block, encode_block
 from tclearn.ledger.format.notice import Action, EvidenceNotice, Misconduct, Notice, membership
 from tclearn.ledger.format.seal import Seal
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.frames import StoredRecord
 from tclearn.ledger.storage.segments import read_records
-from tclearn.scenarios.adversaries import expanded, lying_hospitals
-from tclearn.scenarios.runs.results import load_run
-from tclearn.scenarios.scenario.load import library
+from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.simulation.runs.results import load_run
 from tests.core.forge import Forge, grow, start
 from tests.corpus.attacks import write_segment
 from tests.places import CAMPAIGN

@@ -13,6 +13,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 import tclearn.ledger.audit
+from tclearn.cli.commands.audit import audit as audit_command
+from tclearn.cli.output import show
 from tclearn.ledger.audit import AuditOptions, Judgement, Level
 from tclearn.ledger.format.block import encode_block
 from tclearn.ledger.format.checkpoint import format_note
@@ -25,8 +27,6 @@ from tclearn.ledger.storage.segments import (
     read_records,
     segment_path,
 )
-from tclearn.scenarios.cli.commands.audit import audit as audit_command
-from tclearn.scenarios.cli.output import show
 from tests.core.forge import Forge
 from tests.core.test_fuzz_formats import JSON, fuzzed, patched
 from tests.corpus.attacks import H1, H2, Scene, cosigned, head, staged, whole

@@ -56,7 +56,7 @@ USERS = {
 }
 THEIRS = "import fl.utils as a, crypto as b, scenarios as c"
 FOUND = "assert (a.MINE, b.MINE, c.MINE) == ('utils', 'crypto', 'scenarios')"
-OURS = "import tclearn; from ledger.audit import audit_run; from tclearn.scenarios.cli import app"
+OURS = "import tclearn; from ledger.audit import audit_run; from tclearn.cli import app"
 
 
 @pytest.fixture(scope="module")
@@ -204,7 +204,7 @@ def test_a_folder_without_the_module_leaves_the_old_name_to_us(
     """Scenario files often lie in a folder called `scenarios`."""
     (tmp_path / "scenarios").mkdir()
     (tmp_path / "scenarios" / "mine.yaml").touch()
-    code = "from scenarios.errors import ScenarioError as a; import tclearn.scenarios.errors as b"
+    code = "from scenarios.errors import ScenarioError as a; import tclearn.config.errors as b"
     called(python, "-c", f"{code}; assert a is b.ScenarioError", cwd=tmp_path)
 
 

@@ -5,10 +5,10 @@ from dataclasses import replace
 
 import pytest
 
+from tclearn.config.load import load
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.notice import EvidenceNotice, Misconduct
-from tclearn.scenarios.reports.blocks import excluded, read_replica
-from tclearn.scenarios.scenario.load import load
+from tclearn.reports.blocks import excluded, read_replica
 from tests.core.forge import Forge, model_bytes
 from tests.corpus.attacks import put_blob
 from tests.places import CAMPAIGN

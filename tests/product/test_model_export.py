@@ -14,15 +14,15 @@ from hypothesis import strategies as st
 from safetensors.torch import load_file, save
 
 import tclearn
-from tclearn.fl.cohort.arrays import read_npz
-from tclearn.fl.cohort.preparation import BY_G, fitted
+from tclearn.config.data import fitted_by
+from tclearn.config.load import load
+from tclearn.config.rng import stream_seed
+from tclearn.fl.data.arrays import read_npz
+from tclearn.fl.data.preprocessing import BY_G, fitted
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.foreign import foreign_weights
 from tclearn.fl.model import ModelSpec, flatten, from_bytes, initial_weights, scores, spec_of
-from tclearn.fl.prepared import Prepared
-from tclearn.scenarios.scenario.data import fitted_by
-from tclearn.scenarios.scenario.load import load
-from tclearn.scenarios.scenario.streams import stream_seed
+from tclearn.fl.pipeline import Prepared
+from tclearn.fl.weight_import import foreign_weights
 from tests.product.program import called, one_object
 
 SCENARIO = """

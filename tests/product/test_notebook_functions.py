@@ -11,9 +11,9 @@ import pytest
 import torch
 
 import tclearn
-from tclearn.scenarios.runs.results import RunResult
-from tclearn.scenarios.scenario.data import divided
-from tclearn.scenarios.scenario.streams import stream_seed
+from tclearn.config.data import divided
+from tclearn.config.rng import stream_seed
+from tclearn.simulation.runs.results import RunResult
 
 SMALL: dict[str, Any] = {
     "scenario": "small",

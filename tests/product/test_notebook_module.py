@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 import tclearn
+from tclearn.config.errors import ScenarioError
 from tclearn.ledger.audit import Judgement
-from tclearn.scenarios.errors import ScenarioError
 from tests.product.program import environment
 
 

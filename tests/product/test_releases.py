@@ -17,15 +17,15 @@ from functools import cache
 import pytest
 
 from tclearn import load_run
+from tclearn.cli.app import app
+from tclearn.config.load import load
 from tclearn.crypto.digest import digest_encoded
 from tclearn.crypto.encoding import decode, encode
 from tclearn.ledger.format import versions
 from tclearn.ledger.format.block import CORE_LABEL, decode_block, encode_block
 from tclearn.ledger.storage.segments import read_records
-from tclearn.scenarios.cli.app import app
-from tclearn.scenarios.scenario.load import load
-from tclearn.scenarios.studies import source
-from tclearn.scenarios.studies.plan import plan
+from tclearn.studies import source
+from tclearn.studies.plan import plan
 from tests.places import CAMPAIGN, ROOT
 from tests.product.program import called, tclearn
 from tests.releases import probe

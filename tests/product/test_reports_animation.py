@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.reports.animation import AnimationPart, gather
-from tclearn.scenarios.runs.errors import ReportError
+from tclearn.reports.animation import AnimationPart, gather
+from tclearn.simulation.runs.errors import ReportError
 
 HOSPITALS = ("a", "b", "c")
 

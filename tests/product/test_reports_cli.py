@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.scenarios.reports.run_report import run_page
-from tclearn.scenarios.runs.results import load_run
+from tclearn.reports.run_report import run_page
+from tclearn.simulation.runs.results import load_run
 from tests.product.program import one_object, tclearn
 from tests.product.reporting import make_run, make_study, quantile_results, threshold_results
 

@@ -7,18 +7,18 @@ from pathlib import Path
 import pytest
 
 from tclearn import load_run
-from tclearn.ledger.audit.finding import Finding as AuditFinding
-from tclearn.scenarios.reports.dimensions import Dimension, dimensions
-from tclearn.scenarios.reports.measured import (
+from tclearn.analysis.run_measurements import (
     LedgerCounts,
     Measured,
     TrafficTotals,
     measure,
     tolerated_count,
 )
-from tclearn.scenarios.reports.principles import principles
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.load import load
+from tclearn.analysis.security_scores import Dimension, dimensions
+from tclearn.config.load import load
+from tclearn.ledger.audit.finding import Finding as AuditFinding
+from tclearn.reports.principles import principles
+from tclearn.simulation.engine.findings import Status
 from tests.system.recorded import END, recorded
 
 DIMENSIONS = (

@@ -7,7 +7,7 @@ from typing import get_args
 
 import pytest
 
-from tclearn.scenarios.reports.chart import (
+from tclearn.reports.chart import (
     Band,
     BarChart,
     Bars,
@@ -19,9 +19,9 @@ from tclearn.scenarios.reports.chart import (
     Line,
     LineChart,
 )
-from tclearn.scenarios.reports.drawing import Format, svg, write_figures
-from tclearn.scenarios.reports.palette import KINDS, PALETTE, Role
-from tclearn.scenarios.reports.vega.lines import line_chart
+from tclearn.reports.drawing import Format, svg, write_figures
+from tclearn.reports.palette import KINDS, PALETTE, Role
+from tclearn.reports.vega.lines import line_chart
 from tests.product.reporting import HOSTILE
 
 X, Y = ChartAxis("round", whole=True), ChartAxis("score", 0.0, 1.0, percent=True)

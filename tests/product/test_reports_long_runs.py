@@ -3,10 +3,10 @@
 import pytest
 
 import tclearn
-from tclearn.scenarios.reports import blocks, run_charts
-from tclearn.scenarios.reports.animation import ORDINARY_MAX, gather
-from tclearn.scenarios.reports.chart import ChartAxis, HeatMap
-from tclearn.scenarios.reports.vega.cells import heat_map
+from tclearn.reports import blocks, run_charts
+from tclearn.reports.animation import ORDINARY_MAX, gather
+from tclearn.reports.chart import ChartAxis, HeatMap
+from tclearn.reports.vega.cells import heat_map
 
 from .test_reports_animation import HOSPITALS, many
 

@@ -8,18 +8,18 @@ import pytest
 from playwright.sync_api import Browser
 
 from tclearn import load_run, load_study
+from tclearn.analysis.quorums.report import analyse
+from tclearn.analysis.quorums.scenario import scenario_trust
+from tclearn.config.load import parse
+from tclearn.config.rng import stream
 from tclearn.consensus.quorums.analysis import never
 from tclearn.consensus.quorums.sets import greatest_quorum
-from tclearn.scenarios.adversaries.splitting import divided_by
-from tclearn.scenarios.reports.animation import gather
-from tclearn.scenarios.reports.document import render
-from tclearn.scenarios.reports.run_report import run_page
-from tclearn.scenarios.reports.study_report import study_page
-from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.scenario.streams import stream
-from tclearn.scenarios.trust.picture import picture
-from tclearn.scenarios.trust.report import analyse
-from tclearn.scenarios.trust.scenario import scenario_trust
+from tclearn.reports.animation import gather
+from tclearn.reports.document import render
+from tclearn.reports.quorum_graph import picture
+from tclearn.reports.run_report import run_page
+from tclearn.reports.study_report import study_page
+from tclearn.simulation.adversaries.splitting import divided_by
 from tests.product.browser import Opened, chromium, opened
 from tests.product.program import called
 from tests.product.reporting import HOSTILE, make_run, make_study, poison_words, quantile_results

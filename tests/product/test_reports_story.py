@@ -3,9 +3,9 @@
 from pathlib import Path
 
 import tclearn
-from tclearn.scenarios.reports.setup_part import faults_table
-from tclearn.scenarios.reports.story import story
-from tclearn.scenarios.scenario.load import parse
+from tclearn.config.load import parse
+from tclearn.reports.setup_part import faults_table
+from tclearn.reports.summary import story
 
 
 def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) -> None:

@@ -3,15 +3,10 @@
 from collections.abc import Iterator
 from typing import Any
 
-from tclearn.scenarios.reports.chart import BarChart, HeatMap, LineChart
-from tclearn.scenarios.reports.page_parts import Choice, Part
-from tclearn.scenarios.reports.study_charts import (
-    estimate_parts,
-    heat_map_parts,
-    other_parts,
-    rate_parts,
-)
-from tclearn.scenarios.reports.study_thresholds import threshold_parts
+from tclearn.reports.chart import BarChart, HeatMap, LineChart
+from tclearn.reports.page_parts import Choice, Part
+from tclearn.reports.study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
+from tclearn.reports.study_thresholds import threshold_parts
 from tests.product.reporting import HOSTILE, quantile_results, threshold_results
 
 

@@ -10,15 +10,15 @@ import pandas as pd
 import pytest
 
 from tclearn import load_run
+from tclearn.config.errors import ScenarioError
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import loss
-from tclearn.ledger.audit.subject import replica_directories
+from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.runs.history import entries
-from tclearn.scenarios.runs.tables import COLUMNS
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.runs.history import entries
+from tclearn.simulation.runs.tables import COLUMNS
 from tests.places import ROOT
 from tests.system.recorded import END, recorded
 

@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 
 import tclearn
+from tclearn.config.load import load
+from tclearn.config.scenario import Scenario
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.errors import StoreError
-from tclearn.scenarios.runs.results import RunResult
-from tclearn.scenarios.runs.running import resume, run
-from tclearn.scenarios.runs.summary import read_summary
-from tclearn.scenarios.scenario.load import load
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.running import resume, run
+from tclearn.simulation.runs.summary import read_summary
 
 SETTINGS = ("rounds=4", "screening.patients=10", "signature=Ed25519", "ledger.barrier_every=2")
 OF_CHANCE = frozenset({"worst_error", "costs"})

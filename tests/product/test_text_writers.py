@@ -5,10 +5,10 @@ from io import StringIO
 import pytest
 from rich.console import Console
 
-from tclearn.scenarios.text.markdown import markdown
-from tclearn.scenarios.text.markup import html
-from tclearn.scenarios.text.parts import Facts, Table, bad
-from tclearn.scenarios.text.terminal import plain, write
+from tclearn.formatting.markdown import markdown
+from tclearn.formatting.markup import html
+from tclearn.formatting.parts import Facts, Table, bad
+from tclearn.formatting.terminal import plain, write
 
 ODD = "[red]<b>:smile:|*\x1b[2J"
 PARTS = [ODD, (bad(ODD), "x"), Facts([("x", ODD)]), Table([ODD, "x"], []), Table("ab", [[ODD, ""]])]

@@ -6,6 +6,13 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.analysis.quorums.core_scenario import core_scenario
+from tclearn.analysis.quorums.files import read_trust_file
+from tclearn.analysis.quorums.probabilities import containing, failure_probabilities
+from tclearn.analysis.quorums.report import analyse
+from tclearn.config.load import parse
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.analysis import (
     Fbas,
     minimal_blocking_sets,
@@ -13,16 +20,9 @@ from tclearn.consensus.quorums.analysis import (
     never,
 )
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.adversaries.expansion import plan_split_by
-from tclearn.scenarios.agreement.run import run_events
-from tclearn.scenarios.agreement.trial import Trial
-from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.trust.core_scenario import core_scenario
-from tclearn.scenarios.trust.files import read_trust_file
-from tclearn.scenarios.trust.probabilities import containing, failure_probabilities
-from tclearn.scenarios.trust.report import analyse
+from tclearn.simulation.adversaries.expansion import plan_split_by
+from tclearn.simulation.consensus_only.run import run_events
+from tclearn.simulation.consensus_only.trial import Trial
 from tests.core.fbas_random import network
 from tests.places import SHARED, needs
 

@@ -6,14 +6,14 @@ from typing import Any
 
 import pytest
 
+from tclearn.analysis.quorums.errors import TrustError
+from tclearn.analysis.quorums.files import read_organisations, read_trust_file
+from tclearn.analysis.quorums.graph import ORGANISATION, TrustGraph
+from tclearn.analysis.quorums.scenario import scenario_trust
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import load
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario.load import load
-from tclearn.scenarios.trust.errors import TrustError
-from tclearn.scenarios.trust.files import read_organisations, read_trust_file
-from tclearn.scenarios.trust.graph import ORGANISATION, TrustGraph
-from tclearn.scenarios.trust.scenario import scenario_trust
 
 A, B, C = NodeId("a"), NodeId("b"), NodeId("c")
 EXPECTED = QuorumSet(2, (A,), (QuorumSet(1, (B, C)),))

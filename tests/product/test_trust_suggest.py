@@ -4,6 +4,7 @@ from itertools import product
 
 import pytest
 
+from tclearn.analysis.quorums.suggest import Requirements, _confirmed, _proposals, suggest
 from tclearn.consensus.quorums.analysis import (
     Fbas,
     minimum_blocking_set,
@@ -12,7 +13,6 @@ from tclearn.consensus.quorums.analysis import (
 )
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.trust.suggest import Requirements, _confirmed, _proposals, suggest
 
 
 def coalition(*sizes: int) -> dict[str, list[NodeId]]:

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from random import Random
 from typing import Any
 
-from tclearn.scenarios.agreement.trial import PROTOCOLS
-from tclearn.scenarios.scenario.faults import twin_of
+from tclearn.config.faults import twin_of
+from tclearn.simulation.consensus_only.trial import PROTOCOLS
 
 Fault = dict[str, Any]
 

@@ -11,25 +11,25 @@ from typing import Any
 import pytest
 from ruamel.yaml import YAML
 
+from tclearn.config.load import parse, resolved_yaml
+from tclearn.config.provenance import Provenance
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import AuditReport, Judgement, audit_run
 from tclearn.ledger.format.block import Block, decode_block
 from tclearn.ledger.storage.segments import StoredRecord, read_records
-from tclearn.scenarios.coalition.founding import Coalition, found
-from tclearn.scenarios.coalition.outcome import Outcome
-from tclearn.scenarios.coalition.run import Follower, simulate
-from tclearn.scenarios.coalition.wire.signer import Signer
-from tclearn.scenarios.runs.results import RunResult
-from tclearn.scenarios.runs.running import ended
-from tclearn.scenarios.runs.summary import Summary
-from tclearn.scenarios.runtime.directory import RunDirectory, replica_name
-from tclearn.scenarios.runtime.host import Host
-from tclearn.scenarios.runtime.trace import TraceWriter
-from tclearn.scenarios.scenario.load import parse, resolved_yaml
-from tclearn.scenarios.scenario.provenance import Provenance
-from tclearn.scenarios.views.run import exit_status
+from tclearn.reports.console.run import exit_status
+from tclearn.simulation.coalition.bootstrap import Coalition, found
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.coalition.run import Follower, simulate
+from tclearn.simulation.coalition.wire.signer import Signer
+from tclearn.simulation.engine.directory import RunDirectory, replica_name
+from tclearn.simulation.engine.host import Host
+from tclearn.simulation.engine.trace import TraceWriter
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.running import ended
+from tclearn.simulation.runs.summary import Summary
 
 SMALL = """
 scenario: small

@@ -16,23 +16,23 @@ from typing import Any
 import numpy as np
 import simpy
 
+from tclearn.analysis.exploration.limits import Limit
+from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
+from tclearn.config.load import library, load, resolved_yaml, scenario_digest
+from tclearn.config.network import NetworkSection
+from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import sha256
-from tclearn.fl.cohort import Dirichlet, Samples, breast_cancer, samples_digest, split
+from tclearn.fl.data import Dirichlet, Samples, breast_cancer, samples_digest, split
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.scenarios.agreement.minimise import trace_lines
-from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial, trial_of
-from tclearn.scenarios.exploration.limits import Limit
-from tclearn.scenarios.exploration.schedules.attacker import prepare_testbed
-from tclearn.scenarios.runtime.network.cuts import disturbances_of
-from tclearn.scenarios.runtime.network.network import RoutedNetwork
-from tclearn.scenarios.runtime.network.topology import Routes, build
-from tclearn.scenarios.scenario.load import library, load, resolved_yaml, scenario_digest
-from tclearn.scenarios.scenario.network import NetworkSection
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.studies.replication import full_row, protocol_row
+from tclearn.simulation.consensus_only.minimise import trace_lines
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, trial_of
+from tclearn.simulation.engine.network.network import RoutedNetwork
+from tclearn.simulation.engine.network.partitions import disturbances_of
+from tclearn.simulation.engine.network.topology import Routes, build
+from tclearn.studies.replication import full_row, protocol_row
 from tests.product.program import one_object, tclearn
 from tests.system.test_exploration_guided import attacked
 from tests.system.test_exploration_search import explored, system

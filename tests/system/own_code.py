@@ -6,14 +6,14 @@ from pathlib import Path
 from textwrap import dedent
 from typing import Any
 
+from tclearn.config.permission import code_allowed
 from tclearn.consensus.messages import AgreementInput, Begin, Justified, Output, Receive, Restorable
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.statements import Message, Statement
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.runtime.me import Me
-from tclearn.scenarios.runtime.protocols import protocol_kind
-from tclearn.scenarios.scenario.permission import code_allowed
+from tclearn.simulation.engine.node_config import Me
+from tclearn.simulation.engine.protocols import protocol_kind
 from tests.places import ROOT
 from tests.system.trials import coalition, names
 

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
-import tclearn.scenarios.cli.commands.runs as command
+import tclearn.cli.commands.runs as command
 
 SMALL = """
 scenario: small

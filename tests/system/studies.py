@@ -6,19 +6,19 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.consensus.quorums.sets import QuorumSet
-from tclearn.scenarios.studies import replication
-from tclearn.scenarios.studies.bounds.formula import AtLeast
-from tclearn.scenarios.studies.cell import BatchResult, replications
-from tclearn.scenarios.studies.coordinate import carry_out
-from tclearn.scenarios.studies.engines.engine import Engine
-from tclearn.scenarios.studies.family import Cell
-from tclearn.scenarios.studies.identity import identity_of
-from tclearn.scenarios.studies.plan import StudyPlan, plan
-from tclearn.scenarios.studies.source import parse
-from tclearn.scenarios.studies.store import StudyDirectory
-from tclearn.scenarios.studies.summary import summarise
-from tclearn.scenarios.studies.task import Task
-from tclearn.scenarios.studies.work import Job, Source
+from tclearn.studies import replication
+from tclearn.studies.bounds.formula import AtLeast
+from tclearn.studies.cell import BatchResult, replications
+from tclearn.studies.engines.engine import Engine
+from tclearn.studies.family import Cell
+from tclearn.studies.identity import identity_of
+from tclearn.studies.plan import StudyPlan, plan
+from tclearn.studies.scheduler import carry_out
+from tclearn.studies.source import parse
+from tclearn.studies.store import StudyDirectory
+from tclearn.studies.summary import summarise
+from tclearn.studies.task import Task
+from tclearn.studies.work import Job, Source
 
 SMALL = """
 study: small

@@ -6,6 +6,9 @@ from typing import Any
 import pytest
 from pydantic import ValidationError
 
+from tclearn.config.faults.base import BaseFault
+from tclearn.config.faults.equivocation import exchange_of, exchanged
+from tclearn.config.scenario import Scenario
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.proofs.forensics import contradiction
 from tclearn.consensus.protocols.scp.order import malformed
@@ -31,16 +34,13 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.adversaries import (
+from tclearn.simulation.adversaries import (
     Interposer,
     interposer_of,
     lying_hospitals,
     stopping_hospitals,
 )
-from tclearn.scenarios.adversaries.conduct import faulty_hospitals
-from tclearn.scenarios.scenario.faults.base import BaseFault
-from tclearn.scenarios.scenario.faults.equivocation import exchange_of, exchanged
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.simulation.adversaries.fault_model import faulty_hospitals
 from tests.system.trials import faults, names
 
 A, B, ABSENT, SET = (sha256(text) for text in (b"a", b"b", b"absent", b"set"))

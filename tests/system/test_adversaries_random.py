@@ -11,13 +11,13 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.adversaries import expanded, lying_hospitals
-from tclearn.scenarios.agreement.trial import Verdicts, trial_of
-from tclearn.scenarios.coalition.monitor.stall import StallDetector
-from tclearn.scenarios.runtime.findings import Invariant, Status
-from tclearn.scenarios.scenario.faults import Poison
-from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.config.faults import Poison
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.simulation.coalition.monitor.stall import StallDetector
+from tclearn.simulation.consensus_only.trial import Verdicts, trial_of
+from tclearn.simulation.engine.findings import Invariant, Status
 from tests.places import CAMPAIGN
 from tests.system import trials
 from tests.system.adversity import adversity

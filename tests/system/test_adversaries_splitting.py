@@ -5,11 +5,14 @@ from random import Random
 
 import pytest
 
+from tclearn.config.faults import Partition, Slices, Twin
+from tclearn.config.scenario import Scenario
+from tclearn.config.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum, majority_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.adversaries import expanded, plan_split
-from tclearn.scenarios.adversaries.expansion import carried_out
-from tclearn.scenarios.adversaries.splitting import (
+from tclearn.simulation.adversaries import expanded, plan_split
+from tclearn.simulation.adversaries.expansion import carried_out
+from tclearn.simulation.adversaries.splitting import (
     Splitting,
     analysed,
     closed_form,
@@ -18,13 +21,10 @@ from tclearn.scenarios.adversaries.splitting import (
     search,
     splits,
 )
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.trial import Trial
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.faults import Partition, Slices, Twin
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.scenario.sections import Protocol
-from tclearn.scenarios.studies.bounds.quorums import Quorums
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.engine.findings import Status
+from tclearn.studies.bounds.quorums import Quorums
 from tests.core.fbas_random import minimal, subsets, truth
 from tests.system.studies import formula_of
 from tests.system.trials import MINUTE_US, coalition, names, organisations, run, status

@@ -10,16 +10,16 @@ from typing import Any, Literal
 
 import pytest
 
+from tclearn.config.faults import twin_of
+from tclearn.config.network import NetworkSection
+from tclearn.config.rng import stream
+from tclearn.config.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.adversaries import plan_split
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.faults import twin_of
-from tclearn.scenarios.scenario.network import NetworkSection
-from tclearn.scenarios.scenario.sections import Protocol
-from tclearn.scenarios.scenario.streams import stream
+from tclearn.simulation.adversaries import plan_split
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial
+from tclearn.simulation.engine.findings import Status
 from tests.places import CAMPAIGN
 from tests.system.trials import (
     MINUTE_US,

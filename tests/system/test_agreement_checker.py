@@ -4,18 +4,18 @@ from dataclasses import replace
 
 import pytest
 
-import tclearn.scenarios.runtime.driver as driver
+import tclearn.simulation.engine.driver as driver
 from tclearn.consensus.messages import Recall
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.statements import Ballot, Confirm, Prepare, Verdict, ViewCommit, Vote
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.adversaries import plan_split
-from tclearn.scenarios.agreement.checker import Checker
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.run import run_trial
-from tclearn.scenarios.agreement.trial import Trial, Waits
-from tclearn.scenarios.runtime.findings import Status
+from tclearn.simulation.adversaries import plan_split
+from tclearn.simulation.consensus_only.checker import Checker
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.run import run_trial
+from tclearn.simulation.consensus_only.trial import Trial, Waits
+from tclearn.simulation.engine.findings import Status
 from tests.system.trials import MINUTE_US, VOTING, coalition, faults, violated
 
 A, B, SET = (sha256(text) for text in (b"a", b"b", b"set"))

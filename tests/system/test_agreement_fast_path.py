@@ -6,14 +6,14 @@ from typing import Any
 
 import pytest
 
+from tclearn.config.network import NetworkSection
+from tclearn.config.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.agreement import run as engine
-from tclearn.scenarios.agreement.fast_path import play, serves
-from tclearn.scenarios.agreement.run import run_events, run_trial
-from tclearn.scenarios.agreement.trial import Trial, Verdicts, Waits
-from tclearn.scenarios.scenario.network import NetworkSection
-from tclearn.scenarios.scenario.sections import Protocol
+from tclearn.simulation.consensus_only import run as engine
+from tclearn.simulation.consensus_only.fast_path import play, serves
+from tclearn.simulation.consensus_only.run import run_events, run_trial
+from tclearn.simulation.consensus_only.trial import Trial, Verdicts, Waits
 from tests.system.trials import coalition, faults, names, organisations
 
 COUNTING: Sequence[Protocol] = ("majority", "authority", "pbft")

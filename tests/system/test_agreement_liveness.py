@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.trial import Trial, Verdicts
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.faults import twin_of
-from tclearn.scenarios.scenario.sections import Protocol
-from tclearn.scenarios.scenario.streams import stream
-from tclearn.scenarios.scenario.units import PPM
+from tclearn.config.faults import twin_of
+from tclearn.config.rng import stream
+from tclearn.config.sections import Protocol
+from tclearn.config.units import PPM
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.trial import Trial, Verdicts
+from tclearn.simulation.engine.findings import Status
 from tests.places import CAMPAIGN
 from tests.system.trials import MINUTE_US, coalition, faults, names, run, status, violated
 

@@ -7,15 +7,15 @@ from dataclasses import replace
 
 import pytest
 
+from tclearn.config.errors import ScenarioError, SimulationError
+from tclearn.config.network import NetworkSection
 from tclearn.consensus.quorums.sets import majority_of
-from tclearn.scenarios.adversaries import plan_split
-from tclearn.scenarios.agreement.minimise import minimise
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.shrinking import ddmin
-from tclearn.scenarios.agreement.text import from_text, to_text
-from tclearn.scenarios.agreement.trial import Trial, Verdicts, Waits
-from tclearn.scenarios.errors import ScenarioError, SimulationError
-from tclearn.scenarios.scenario.network import NetworkSection
+from tclearn.simulation.adversaries import plan_split
+from tclearn.simulation.consensus_only.minimise import minimise
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.shrinking import ddmin
+from tclearn.simulation.consensus_only.text import from_text, to_text
+from tclearn.simulation.consensus_only.trial import Trial, Verdicts, Waits
 from tests.system.trials import MINUTE_US, coalition, faults, organisations
 
 
@@ -57,7 +57,7 @@ def test_a_fork_is_reduced_to_one_twin_one_cut_and_three_hospitals() -> None:
     lines = repeated.stdout.splitlines()
     assert tuple(lines[: len(small.trace)]) == small.trace
     assert lines[len(small.trace)].split()[:2] == ["agreement", "violated"]
-    assert small.command.startswith("python -m tclearn.scenarios.agreement '{")
+    assert small.command.startswith("python -m tclearn.simulation.consensus_only '{")
 
 
 def test_what_violates_nothing_cannot_be_made_smaller() -> None:

@@ -8,21 +8,21 @@ from dataclasses import replace
 
 import pytest
 
+from tclearn.config.network import NetworkSection
+from tclearn.config.scenario import Scenario
+from tclearn.config.sections import Protocol
 from tclearn.consensus.errors import CertificateError
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.agreement.certificates import Evidence, check
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.run import TrialOutcome, run_trial
-from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial, Verdicts, trial_of
-from tclearn.scenarios.agreement.values import values_of
-from tclearn.scenarios.agreement.wire import Certificate
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.network import NetworkSection
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.scenario.sections import Protocol
+from tclearn.simulation.consensus_only.certificates import Evidence, check
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts, trial_of
+from tclearn.simulation.consensus_only.values import values_of
+from tclearn.simulation.consensus_only.wire import Certificate
+from tclearn.simulation.engine.findings import Status
 from tests.system.trials import (
     MINUTE_US,
     VOTING,

@@ -6,17 +6,17 @@ from dataclasses import replace
 
 import pytest
 
-from tclearn.consensus.judging import FACES_MAX, JudgingNode
+from tclearn.config.network import NetworkSection
 from tclearn.consensus.messages import Receive
 from tclearn.consensus.statements import Verdict, ViewPrepare, Vote
-from tclearn.scenarios.adversaries import interposer_of
-from tclearn.scenarios.agreement import wire
-from tclearn.scenarios.agreement.nodes import trust_of
-from tclearn.scenarios.agreement.relays import Relays
-from tclearn.scenarios.agreement.run import run_events
-from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial, Verdicts
-from tclearn.scenarios.agreement.values import values_of
-from tclearn.scenarios.scenario.network import NetworkSection
+from tclearn.consensus.validity import FACES_MAX, JudgingNode
+from tclearn.simulation.adversaries import interposer_of
+from tclearn.simulation.consensus_only import wire
+from tclearn.simulation.consensus_only.nodes import trust_of
+from tclearn.simulation.consensus_only.relays import Relays
+from tclearn.simulation.consensus_only.run import run_events
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts
+from tclearn.simulation.consensus_only.values import values_of
 from tests.system.trials import MINUTE_US, coalition, faults, names
 
 VALUES = values_of(1).known

@@ -9,14 +9,14 @@ from itertools import combinations_with_replacement
 
 import pytest
 
+from tclearn.config.faults import Partition
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.adversaries import plan_split
-from tclearn.scenarios.adversaries.splitting import splits
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.trial import Trial
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.faults import Partition
+from tclearn.simulation.adversaries import plan_split
+from tclearn.simulation.adversaries.splitting import splits
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.engine.findings import Status
 from tests.system.trials import MINUTE_US, faults, organisations, run, silent, status, violated
 
 CORE = organisations(5, 7, 2, 3)

@@ -5,11 +5,11 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from tclearn.scenarios.articles.appendix import Measurements
-from tclearn.scenarios.articles.published_crypto import NormProof, encrypted_mean
-from tclearn.scenarios.articles.published_protocol import Cheat, Experiment, run_published
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.scenario.load import load
+from tclearn.config.load import load
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.studies.papers.appendix import Measurements
+from tclearn.studies.papers.published_crypto import NormProof, encrypted_mean
+from tclearn.studies.papers.published_protocol import Cheat, Experiment, run_published
 
 
 @pytest.fixture(scope="module")

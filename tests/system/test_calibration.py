@@ -7,22 +7,17 @@ from typing import Any
 
 import pytest
 
+from tclearn.cli.commands.studies import calibrate as calibrate_command
+from tclearn.cli.output import show
+from tclearn.config.scenario import Scenario
 from tclearn.ledger.errors import StoreError
-from tclearn.scenarios.agreement.trial import Verdicts
-from tclearn.scenarios.cli.commands.studies import calibrate as calibrate_command
-from tclearn.scenarios.cli.output import show
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.studies.calibration import measure
-from tclearn.scenarios.studies.calibration.measure import GOOD, RUNS_MAX, Counts, calibrate, tally
-from tclearn.scenarios.studies.calibration.result import (
-    Calibration,
-    chance_of,
-    load_calibration,
-    to_yaml,
-)
-from tclearn.scenarios.studies.errors import StudyError
-from tclearn.scenarios.studies.replication import full_outcome
-from tclearn.scenarios.studies.statistics import clustered_interval, rate_interval
+from tclearn.simulation.consensus_only.trial import Verdicts
+from tclearn.studies.calibration import measure
+from tclearn.studies.calibration.measure import GOOD, RUNS_MAX, Counts, calibrate, tally
+from tclearn.studies.calibration.result import Calibration, chance_of, load_calibration, to_yaml
+from tclearn.studies.errors import StudyError
+from tclearn.studies.replication import full_outcome
+from tclearn.studies.statistics import clustered_interval, rate_interval
 from tests.product.program import one_object, tclearn
 
 QUICK: Mapping[str, Any] = {
@@ -260,7 +255,7 @@ def test_what_was_measured_is_printed_where_it_cannot_be_written(
     def full(files: object, parents: bool) -> None:
         raise StoreError("No space left on device")
 
-    monkeypatch.setattr("tclearn.scenarios.system.files.write_new", full)
+    monkeypatch.setattr("tclearn.osutil.files.write_new", full)
     monkeypatch.setattr(measure, "counted_verdicts", made_up({GOOD: (9, 9)}, {GOOD: (8, 9)}))
     output = calibrate_command("honest", 2, 1, tmp_path / "verdicts.yaml", "5")
     assert (show(output), output.notes) == (2, ["No space left on device"])

@@ -5,16 +5,16 @@ from typing import Any
 
 import pytest
 
+from tclearn.analysis.replay.audit import audit_by_replay
+from tclearn.config.errors import MisfitError
+from tclearn.config.load import parse
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.ledger.standing import refusal_of
-from tclearn.scenarios.coalition.founding import found as founded
-from tclearn.scenarios.coalition.hospital.judgement import COMBINED_REASON
-from tclearn.scenarios.coalition.learning.learner import Learner
-from tclearn.scenarios.coalition.learning_alone import learn
-from tclearn.scenarios.coalition.sums.clear import ClearAggregation
-from tclearn.scenarios.errors import MisfitError
-from tclearn.scenarios.replay.audit import audit_by_replay
-from tclearn.scenarios.scenario.load import parse
+from tclearn.ledger.reputation import refusal_of
+from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
+from tclearn.simulation.coalition.bootstrap import found as founded
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.hospital.validation import COMBINED_REASON
+from tclearn.simulation.coalition.learning.learner import Learner
 
 from .engine import MADE_BY, faults, run
 

@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
+from tclearn.analysis.replay import audit_by_replay
+from tclearn.analysis.replay.timeline import Timeline
+from tclearn.config.scenario import Scenario
 from tclearn.consensus.proofs.forensics import convict
 from tclearn.ledger.audit import Judgement
-from tclearn.ledger.evidence.judgement import check_evidence
-from tclearn.scenarios.adversaries.conduct import faulty_hospitals
-from tclearn.scenarios.replay import audit_by_replay
-from tclearn.scenarios.replay.timeline import Timeline
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.ledger.evidence.verify import check_evidence
+from tclearn.simulation.adversaries.fault_model import faulty_hospitals
 from tests.system.engine import PROTOCOLS, crash, faults, run, spoken
 
 BELOW: dict[str, tuple[int, list[str]]] = {

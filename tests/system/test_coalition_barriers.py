@@ -9,19 +9,19 @@ from typing import Any
 import pytest
 from ruamel.yaml import YAML
 
-from tclearn.consensus.protocols.scp.pledges import Pledge
+from tclearn.config.load import load, parse, resolved_yaml
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.protocols.scp.predicates import Pledge
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Block
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.monitor import checker
-from tclearn.scenarios.coalition.outcome import Outcome, RoundRow
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.runs.resuming import inputs_to_go_on
-from tclearn.scenarios.runtime.barrier import Barrier
-from tclearn.scenarios.runtime.directory import MemoryRun, RunDirectory
-from tclearn.scenarios.scenario.load import load, parse, resolved_yaml
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.monitor import checker
+from tclearn.simulation.coalition.outcome import Outcome, RoundRow
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
+from tclearn.simulation.engine.resume_point import Barrier
+from tclearn.simulation.runs.resuming import inputs_to_go_on
 from tests.system.engine import MADE_BY, SMALL, crash
 
 LIFE: dict[str, Any] = {

@@ -8,12 +8,12 @@ from functools import cache
 
 import pytest
 
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learning.learner import Learner
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.coalition.wire.signer import Signer
-from tclearn.scenarios.runtime.directory import RunDirectory
-from tclearn.scenarios.scenario.load import parse
+from tclearn.config.load import parse
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.learning.learner import Learner
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.coalition.wire.signer import Signer
+from tclearn.simulation.engine.directory import RunDirectory
 from tests.places import CAMPAIGN
 
 from .engine import MADE_BY, crash, faults, run, status_of

@@ -12,9 +12,9 @@ from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Block, RecordType, decode_block, encode_block
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
-from tclearn.scenarios.coalition.hospital import catching_up
-from tclearn.scenarios.coalition.wire.messages import BLOCKS_MAX, MissedAnswer
-from tclearn.scenarios.runtime.payload import SyncRequest
+from tclearn.simulation.coalition.hospital import state_sync as catching_up
+from tclearn.simulation.coalition.wire.messages import BLOCKS_MAX, MissedAnswer
+from tclearn.simulation.engine.payload import SyncRequest
 from tests.core.forge import model_bytes
 from tests.system.engine import PROTOCOLS, Run, check_harmless, crash, faults, run
 

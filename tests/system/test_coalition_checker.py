@@ -15,10 +15,10 @@ from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Action, MembershipNotice
-from tclearn.ledger.standing import Rejection
-from tclearn.scenarios.coalition.learning.poisoning import Poisoning
-from tclearn.scenarios.coalition.monitor.checker import InvariantChecker
-from tclearn.scenarios.runtime.findings import CONDITIONAL, Finding, Invariant, Status
+from tclearn.ledger.reputation import Rejection
+from tclearn.simulation.coalition.learning.poisoning import Poisoning
+from tclearn.simulation.coalition.monitor.checker import InvariantChecker
+from tclearn.simulation.engine.findings import CONDITIONAL, Finding, Invariant, Status
 from tests.core.forge import Forge, grow, model_bytes, start
 from tests.system.engine import run
 

@@ -17,11 +17,11 @@ from tclearn.ledger.format.checkpoint import log_origin, parse_note
 from tclearn.ledger.format.genesis import WITNESS_ALGORITHM
 from tclearn.ledger.format.note_fields import CheckpointError
 from tclearn.ledger.format.verifier_key import VerifierKey, format_vkey
-from tclearn.ledger.storage.guards import ConflictError
+from tclearn.ledger.storage.sign_state import ConflictError
 from tclearn.ledger.storage.stores import DiskLedger
 from tclearn.ledger.transparency.policy import Policy, check_policy, parse_policy
-from tclearn.scenarios.coalition.state.cosigner import Cosigner
-from tclearn.scenarios.coalition.wire.messages import CosignatureMessage, HeadMessage
+from tclearn.simulation.coalition.state.cosigner import Cosigner
+from tclearn.simulation.coalition.wire.messages import CosignatureMessage, HeadMessage
 
 A, B, C = (NodeId(name) for name in "abc")
 CHAIN = sha256(b"chain")

@@ -13,10 +13,10 @@ from numpy.typing import NDArray
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.candidate import UpdateEntry
-from tclearn.scenarios.coalition.monitor.secrecy import SecrecyChecker
-from tclearn.scenarios.coalition.wire.messages import UpdateMessage
-from tclearn.scenarios.coalition.wire.sum_messages import PartialMessage
-from tclearn.scenarios.runtime.host import Host
+from tclearn.simulation.coalition.monitor.secrecy import SecrecyChecker
+from tclearn.simulation.coalition.wire.messages import UpdateMessage
+from tclearn.simulation.coalition.wire.sum_messages import PartialMessage
+from tclearn.simulation.engine.host import Host
 from tests.system.engine import crash, faults, run
 
 Trained = dict[tuple[int, str], NDArray[np.int64]]

@@ -12,17 +12,17 @@ from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.storage.segments import SUM_STATE_FILE
-from tclearn.scenarios.coalition.hospital.member import Hospital
-from tclearn.scenarios.coalition.sums.decryption import responders_of
-from tclearn.scenarios.coalition.wire.joint_key import SumKeys
-from tclearn.scenarios.coalition.wire.sum_messages import (
+from tclearn.simulation.coalition.aggregation.decryption import responders_of
+from tclearn.simulation.coalition.hospital.hospital import Hospital
+from tclearn.simulation.coalition.wire.joint_key import SumKeys
+from tclearn.simulation.coalition.wire.sum_messages import (
     REQUEST_LABEL,
     PartialMessage,
     SumRequest,
     request_fields,
     sum_name,
 )
-from tclearn.scenarios.runtime.host import Host
+from tclearn.simulation.engine.host import Host
 from tests.system.engine import crash, faults, run
 
 HOSPITALS = tuple(NodeId(f"hospital-{number}") for number in range(1, 5))

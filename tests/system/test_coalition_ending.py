@@ -6,14 +6,14 @@ from typing import Any
 import pytest
 
 from tclearn import load_run
-from tclearn.scenarios.cli.output import show
-from tclearn.scenarios.reports.run_report import _run_facts
-from tclearn.scenarios.runs.results import RunResult
-from tclearn.scenarios.runs.running import ended
-from tclearn.scenarios.runs.summary import Summary
-from tclearn.scenarios.runtime.directory import RunDirectory
-from tclearn.scenarios.runtime.findings import Ending, Status
-from tclearn.scenarios.views.run import run_output
+from tclearn.cli.output import show
+from tclearn.reports.console.run import run_output
+from tclearn.reports.run_report import _run_facts
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.engine.findings import Ending, Status
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.running import ended
+from tclearn.simulation.runs.summary import Summary
 from tests.system.engine import PROTOCOLS, Run, crash, faults, run, status_of
 
 HOSPITALS = [f"hospital-{number}" for number in range(1, 5)]

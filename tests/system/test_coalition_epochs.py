@@ -10,23 +10,23 @@ from typing import Any
 import pytest
 from ruamel.yaml import YAML
 
+from tclearn.config.load import parse
+from tclearn.config.provenance import Provenance
+from tclearn.config.scenario import Scenario
 from tclearn.crypto.channel import Suite, kem_key
 from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.encrypted_file import open_file
 from tclearn.crypto.errors import SealedFileError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.sealed_file import open_file
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.epoch import EpochCandidate
-from tclearn.ledger.hiding.kept_keys import KeptKeys
-from tclearn.ledger.hiding.key_exchange import KeyExchange, KeyMessage
-from tclearn.scenarios.adversaries import expanded, lying_hospitals
-from tclearn.scenarios.coalition.founding import found as founded
-from tclearn.scenarios.runtime.findings import Invariant, Status
-from tclearn.scenarios.runtime.host import Host
-from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.scenario.provenance import Provenance
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.ledger.secure_aggregation.key_exchange import KeyExchange, KeyMessage
+from tclearn.ledger.secure_aggregation.keystore import KeptKeys
+from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.simulation.coalition.bootstrap import found as founded
+from tclearn.simulation.engine.findings import Invariant, Status
+from tclearn.simulation.engine.host import Host
 from tests.places import CAMPAIGN
 from tests.system.adversity import hidden_adversity
 from tests.system.engine import SMALL, Run, check_harmless, crash, faults, run

@@ -5,12 +5,12 @@ import json
 import numpy as np
 import pytest
 
+from tclearn.config.answers import read_answers
 from tclearn.fl.errors import DataError
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
-from tclearn.scenarios.coalition.wire.messages import ReviewSums
-from tclearn.scenarios.runs.history import rated_models
-from tclearn.scenarios.scenario.answers import read_answers
+from tclearn.simulation.coalition.wire.messages import ReviewSums
+from tclearn.simulation.runs.history import rated_models
 from tests.product.program import tclearn
 from tests.system.engine import SMALL, check_harmless, run
 

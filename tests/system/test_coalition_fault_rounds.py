@@ -2,12 +2,12 @@
 
 import pytest
 
+from tclearn.config.load import parse
 from tclearn.ledger.format.block import RecordType
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learning_alone import learn
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.runtime.directory import MemoryRun
-from tclearn.scenarios.scenario.load import parse
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import MemoryRun
 
 SCENARIO = """
 scenario: rounds

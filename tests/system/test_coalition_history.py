@@ -3,8 +3,8 @@
 from pathlib import Path
 from typing import Any
 
-from tclearn.scenarios.replay import audit_by_replay
-from tclearn.scenarios.scenario.load import parse
+from tclearn.analysis.replay import audit_by_replay
+from tclearn.config.load import parse
 
 from .engine import crash, faults, run
 from .test_coalition_learning_alone import check_equal

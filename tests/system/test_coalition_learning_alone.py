@@ -5,16 +5,16 @@ from typing import Any
 
 import pytest
 
+from tclearn.config.load import load, parse, resolved_yaml
+from tclearn.config.scenario import Scenario
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learning_alone import learn, why_not
-from tclearn.scenarios.coalition.monitor.recorder import Recorder
-from tclearn.scenarios.coalition.outcome import Outcome
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.runtime.directory import MemoryRun
-from tclearn.scenarios.scenario.load import load, parse, resolved_yaml
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.fl_only import learn, why_not
+from tclearn.simulation.coalition.monitor.recorder import Recorder
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import MemoryRun
 from tests.places import CAMPAIGN
 
 from .engine import MADE_BY, faults

@@ -2,9 +2,9 @@
 
 import pytest
 
+from tclearn.config.load import parse
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
-from tclearn.scenarios.coalition.monitor.lost_rounds import Outages, tolerated
-from tclearn.scenarios.scenario.load import parse
+from tclearn.simulation.coalition.monitor.lost_rounds import Outages, tolerated
 
 from .engine import faults, run, status_of
 

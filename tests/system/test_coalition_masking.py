@@ -13,21 +13,22 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import deal, nearest, payload_count, read_words, unmasked
 from tclearn.crypto.norm_proof import encode_payload
 from tclearn.ledger.audit import Judgement, audit_run
-from tclearn.ledger.evidence.judgement import check_evidence, decode_evidence
+from tclearn.ledger.evidence.verify import check_evidence, decode_evidence
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate, Pledge
 from tclearn.ledger.format.norm import check_total, decode_proof_file, params_of
 from tclearn.ledger.format.notice import Misconduct
-from tclearn.ledger.hiding import collecting, dispute
-from tclearn.ledger.hiding.kept_keys import KeptKeys
-from tclearn.ledger.hiding.keys import EpochKeys
-from tclearn.ledger.hiding.messages import AnswerMessage, SeedMessage
+from tclearn.ledger.secure_aggregation import dispute
+from tclearn.ledger.secure_aggregation import masking as collecting
+from tclearn.ledger.secure_aggregation.keys import EpochKeys
+from tclearn.ledger.secure_aggregation.keystore import KeptKeys
+from tclearn.ledger.secure_aggregation.messages import AnswerMessage, SeedMessage
 from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
 from tclearn.ledger.storage.segments import EPOCH_KEYS_FILE
-from tclearn.scenarios.coalition.monitor.secrecy import SecrecyChecker
-from tclearn.scenarios.coalition.wire.messages import UpdateMessage
-from tclearn.scenarios.runtime.findings import Invariant, Status
-from tclearn.scenarios.runtime.host import Host
+from tclearn.simulation.coalition.monitor.secrecy import SecrecyChecker
+from tclearn.simulation.coalition.wire.messages import UpdateMessage
+from tclearn.simulation.engine.findings import Invariant, Status
+from tclearn.simulation.engine.host import Host
 from tests.system.engine import Run, check_harmless, crash, crash_after, faults, run
 
 HIDDEN = """

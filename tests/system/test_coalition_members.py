@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 
+from tclearn.config.errors import ScenarioError, SimulationError
+from tclearn.config.load import parse
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.envelope import sign_value
@@ -19,11 +21,9 @@ from tclearn.ledger.format.attestation import attestations
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import MembershipNotice, OpinionNotice, membership
 from tclearn.ledger.format.seal import NodeSeal
-from tclearn.scenarios.agreement.trial import PROTOCOLS, trial_of
-from tclearn.scenarios.coalition.wire.messages import NoticeMessage
-from tclearn.scenarios.errors import ScenarioError, SimulationError
-from tclearn.scenarios.runtime.host import Host
-from tclearn.scenarios.scenario.load import parse
+from tclearn.simulation.coalition.wire.messages import NoticeMessage
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, trial_of
+from tclearn.simulation.engine.host import Host
 from tests.places import CAMPAIGN
 from tests.system.engine import SMALL, Run, check_harmless, crash, faults, run
 

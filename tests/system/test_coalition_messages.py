@@ -7,10 +7,10 @@ from importlib import import_module
 
 import pytest
 
-from tclearn.ledger import hiding
+from tclearn.ledger import secure_aggregation as hiding
 from tclearn.ledger.wire import WireMessage
-from tclearn.scenarios import coalition
-from tclearn.scenarios.coalition.wire.handlers import handled_by
+from tclearn.simulation import coalition
+from tclearn.simulation.coalition.wire.handlers import handled_by
 
 
 def classes() -> Iterator[type]:

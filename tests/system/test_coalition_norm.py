@@ -5,24 +5,24 @@ from typing import Any
 
 import pytest
 
+from tclearn.config.load import parse
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.candidate import Candidate
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.ledger.audit import AuditReport, Judgement, audit_run
-from tclearn.ledger.evidence.judgement import FalseProof, check_evidence, decode_evidence
+from tclearn.ledger.evidence.verify import FalseProof, check_evidence, decode_evidence
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.notice import Misconduct
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learning import norms
-from tclearn.scenarios.coalition.learning.learner import Learner
-from tclearn.scenarios.coalition.outcome import Outcome
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.runtime.directory import RunDirectory
-from tclearn.scenarios.runtime.findings import Invariant, Status
-from tclearn.scenarios.runtime.payload import Work
-from tclearn.scenarios.scenario.load import parse
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.learning import norms
+from tclearn.simulation.coalition.learning.learner import Learner
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.engine.findings import Invariant, Status
+from tclearn.simulation.engine.payload import Work
 
 PROVEN = """
 scenario: proven

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from ruamel.yaml import YAML
 
+from tclearn.config.load import parse
 from tclearn.consensus.quorums.sets import quorum_set_digest
 from tclearn.consensus.statements import Nominate, Statement, Verdict, signing_fields
 from tclearn.crypto.digest import Digest, sha256
@@ -16,7 +17,7 @@ from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.envelope import Signed, sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import private_key
-from tclearn.ledger.evidence.judgement import (
+from tclearn.ledger.evidence.verify import (
     Equivocation,
     check_exhibit,
     encode_evidence,
@@ -39,13 +40,12 @@ from tclearn.ledger.format.notice import (
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.scenarios.coalition.founding import found as founded
-from tclearn.scenarios.coalition.hospital.judgement import judge
-from tclearn.scenarios.coalition.state.evidence_pool import EvidencePool
-from tclearn.scenarios.coalition.state.slot import Slot
-from tclearn.scenarios.coalition.wire.messages import Draft, ReviewRequest, UpdateMessage
-from tclearn.scenarios.runtime.host import Host
-from tclearn.scenarios.scenario.load import parse
+from tclearn.simulation.coalition.bootstrap import found as founded
+from tclearn.simulation.coalition.hospital.validation import judge
+from tclearn.simulation.coalition.state.evidence_pool import EvidencePool
+from tclearn.simulation.coalition.state.slot import Slot
+from tclearn.simulation.coalition.wire.messages import Draft, ReviewRequest, UpdateMessage
+from tclearn.simulation.engine.host import Host
 from tests.product.program import one_object, tclearn
 from tests.system.engine import PROTOCOLS, SMALL, Run, faults, run
 
@@ -482,7 +482,7 @@ def test_only_who_refused_a_hospital_itself_helps_to_quarantine_it(
             answer = replace(answer, accept=False, reason="local-score")
         return took, answer
 
-    monkeypatch.setattr("tclearn.scenarios.coalition.hospital.member.judge", unlike)
+    monkeypatch.setattr("tclearn.simulation.coalition.hospital.hospital.judge", unlike)
     found = run(
         tmp_path,
         rounds=5,

@@ -10,7 +10,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.scenarios.coalition.costs import PROFILES
+from tclearn.simulation.coalition.costs import PROFILES
 from tests.system.engine import PROTOCOLS, Run, check_harmless, faults, run
 from tests.system.test_coalition_notices import pool_that_says
 

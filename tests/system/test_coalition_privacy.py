@@ -4,15 +4,15 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.config.errors import MisfitError, ScenarioError
+from tclearn.config.load import parse
 from tclearn.ledger.audit import Judgement, audit_run
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learning_alone import learn
-from tclearn.scenarios.coalition.outcome import Outcome
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.errors import MisfitError, ScenarioError
-from tclearn.scenarios.runs.words import privacy_words
-from tclearn.scenarios.runtime.directory import RunDirectory
-from tclearn.scenarios.scenario.load import parse
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.runs.summary_text import privacy_words
 
 from .engine import MADE_BY
 from .test_coalition_learning_alone import check_equal

@@ -5,14 +5,14 @@ from dataclasses import replace
 
 import pytest
 
+from tclearn.config.errors import ScenarioError
 from tclearn.ledger.format.notice import RollBackNotice
 from tclearn.ledger.format.recall import RecallEvidence, RecallGround, Trigger
-from tclearn.scenarios.coalition.governance.examination import Examination
-from tclearn.scenarios.coalition.governance.recalls import RecallDesk
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.runs.drill_measures import measure_drill, read_only_periods
-from tclearn.scenarios.runs.recalls import rollbacks
-from tclearn.scenarios.runtime.directory import RunDirectory
+from tclearn.simulation.coalition.governance.examination import Examination
+from tclearn.simulation.coalition.governance.recalls import RecallDesk
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.runs.drill_measures import measure_drill, read_only_periods
+from tclearn.simulation.runs.recalls import rollbacks
 from tests.product.program import tclearn
 from tests.system.engine import check_harmless, crash, run
 

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from tclearn.config.errors import ScenarioError
 from tclearn.consensus.proofs.forensics import convict
 from tclearn.consensus.statements import Statement, Vote
 from tclearn.crypto.digest import sha256
@@ -17,10 +18,9 @@ from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.storage.segments import segment_path
-from tclearn.scenarios.coalition.wire.messages import StatementMessage
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.runtime.host import Host
-from tclearn.scenarios.runtime.synchroniser import WAITING_MAX, Inbox
+from tclearn.simulation.coalition.wire.messages import StatementMessage
+from tclearn.simulation.engine.host import Host
+from tclearn.simulation.engine.synchroniser import WAITING_MAX, Inbox
 from tests.places import CAMPAIGN
 from tests.system.engine import (
     PROTOCOLS,

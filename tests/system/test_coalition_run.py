@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 import simpy
 
-import tclearn.scenarios.coalition.run as simulation
+import tclearn.simulation.coalition.run as simulation
+from tclearn.config.load import parse
 from tclearn.consensus.statements import Confirm, Nominate, Prepare, Verdict, ViewCommit, Vote
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.envelope import Signed
@@ -17,14 +18,13 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import AuditReport, Judgement, audit_run
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.scenarios.coalition.costs import CostProfile
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.outcome import Outcome
-from tclearn.scenarios.coalition.wire.messages import Draft, StatementMessage, UpdateMessage
-from tclearn.scenarios.runtime.directory import MemoryRun, RunDirectory
-from tclearn.scenarios.runtime.host import Host
-from tclearn.scenarios.runtime.trace import TraceWriter
-from tclearn.scenarios.scenario.load import parse
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.costs import CostProfile
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.coalition.wire.messages import Draft, StatementMessage, UpdateMessage
+from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
+from tclearn.simulation.engine.host import Host
+from tclearn.simulation.engine.trace import TraceWriter
 from tests.core.forge import model_bytes
 from tests.places import CAMPAIGN
 from tests.system.engine import status_of

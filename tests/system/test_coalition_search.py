@@ -5,6 +5,9 @@ from dataclasses import replace
 import pytest
 
 from benchmarks.quiet_attackers import play
+from tclearn.analysis.replay.validation_cache import ValidationCache
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import parse
 from tclearn.crypto.digest import sha256
 from tclearn.ledger import chain
 from tclearn.ledger.audit import Judgement
@@ -12,15 +15,12 @@ from tclearn.ledger.audit.finding import Counters
 from tclearn.ledger.audit.proofs import ProofAudit
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import core_hash
-from tclearn.ledger.search import Search, SearchStage
+from tclearn.ledger.poisoner_search import Search, SearchStage
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.scenarios.coalition.hospital.reception import check_proofs
-from tclearn.scenarios.coalition.learning.learner import Learner
-from tclearn.scenarios.coalition.wire.verifier import Verifier
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.replay.validation_cache import ValidationCache
-from tclearn.scenarios.runs.defences import defence_rows, search_result
-from tclearn.scenarios.scenario.load import parse
+from tclearn.simulation.coalition.hospital.message_checks import check_proofs
+from tclearn.simulation.coalition.learning.learner import Learner
+from tclearn.simulation.coalition.wire.verifier import Verifier
+from tclearn.simulation.runs.defences import defence_rows, search_result
 from tests.places import CAMPAIGN
 
 from .engine import run
@@ -154,7 +154,7 @@ def test_the_audit_finds_a_false_count(exposed):
 @pytest.mark.parametrize("aggregation", ["clear", "masking"])
 def test_hospitals_refuse_a_false_count(aggregation, tmp_path, monkeypatch):
     monkeypatch.setattr(
-        "tclearn.scenarios.coalition.learning.candidates.short_count_in", lambda *_: 0
+        "tclearn.simulation.coalition.learning.candidates.short_count_in", lambda *_: 0
     )
     done = run(
         tmp_path, SEARCHING, rounds=1, proof=ADAPTIVE, protection={"aggregation": aggregation}

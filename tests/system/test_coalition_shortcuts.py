@@ -9,18 +9,18 @@ import torch
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tclearn.config.load import parse
 from tclearn.fl.candidate import claim_for
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.validate import Measured, Reason, evaluate, measure
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import core_bytes
 from tclearn.ledger.format.norm import check_total
-from tclearn.ledger.storage.guards import ConflictError, SignState
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learning.judge import FIRST_BAR, Judge
-from tclearn.scenarios.runs.wiretap import on_the_wire
-from tclearn.scenarios.runtime.trace import json_line
-from tclearn.scenarios.scenario.load import parse
+from tclearn.ledger.storage.sign_state import ConflictError, SignState
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.learning.judge import FIRST_BAR, Judge
+from tclearn.simulation.engine.trace import json_line
+from tclearn.simulation.runs.wiretap import on_the_wire
 from tests.core.forge import committed, small_rule, sum_of
 from tests.system.test_coalition_run import QUICK, run
 

@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
-from tclearn.ledger.hiding.key_exchange import KeyMessage
-from tclearn.scenarios.coalition.state.incarnation import Incarnation
-from tclearn.scenarios.coalition.sums.clear import ClearAggregation
-from tclearn.scenarios.coalition.wire.messages import UpdateMessage
+from tclearn.ledger.secure_aggregation.key_exchange import KeyMessage
+from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
+from tclearn.simulation.coalition.state.incarnation import Incarnation
+from tclearn.simulation.coalition.wire.messages import UpdateMessage
 from tests.system.engine import check_harmless, crash, run
 
 MASKED = """

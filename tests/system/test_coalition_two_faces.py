@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.coalition.wire.messages import DraftRequest
+from tclearn.simulation.coalition.wire.messages import DraftRequest
 from tests.system.engine import crash, faults, run
 
 

@@ -9,9 +9,9 @@ import torch
 from tclearn import load_run
 from tclearn.fl.quantize import Quantizer, clipped
 from tclearn.fl.update import norm_of
-from tclearn.scenarios.coalition.learning.update_log import Origin, UpdateOutcome, UpdateRow
-from tclearn.scenarios.runs.metrics import write_tables
-from tclearn.scenarios.runs.tables import COLUMNS
+from tclearn.simulation.coalition.learning.update_log import Origin, UpdateOutcome, UpdateRow
+from tclearn.simulation.runs.metrics import write_tables
+from tclearn.simulation.runs.tables import COLUMNS
 
 from .engine import Run, crash, faults, run
 

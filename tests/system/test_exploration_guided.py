@@ -7,16 +7,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
+from tclearn.analysis.exploration.schedules.execution import execute
+from tclearn.analysis.exploration.schedules.guided import GuidedSearch, reversals_of
+from tclearn.analysis.exploration.schedules.schedule import Schedule, parse_schedule
+from tclearn.analysis.exploration.schedules.witness import minimised, trace
+from tclearn.analysis.exploration.system import ExplorationError, system_of
+from tclearn.config.load import parse
+from tclearn.config.plugins import OwnCodeError
 from tclearn.consensus.messages import Receive
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.exploration.schedules.attacker import prepare_testbed
-from tclearn.scenarios.exploration.schedules.execution import execute
-from tclearn.scenarios.exploration.schedules.guided import GuidedSearch, reversals_of
-from tclearn.scenarios.exploration.schedules.schedule import Schedule, parse_schedule
-from tclearn.scenarios.exploration.schedules.witness import minimised, trace
-from tclearn.scenarios.exploration.system import ExplorationError, system_of
-from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.scenario.own_code import OwnCodeError
+from tclearn.simulation.consensus_only.properties import Property
 from tests.mutants.catalogue import MUTANTS
 from tests.places import CAMPAIGN
 from tests.system.own_code import EXAMPLES, allowed

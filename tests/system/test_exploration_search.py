@@ -4,8 +4,23 @@ from collections.abc import Callable, Mapping
 
 import pytest
 
-import tclearn.consensus.judging
 import tclearn.consensus.protocols.pbft.node
+import tclearn.consensus.validity
+from tclearn.analysis.exploration.limits import Limit, parse_limit
+from tclearn.analysis.exploration.system import System
+from tclearn.analysis.exploration.twins.case import Case, parse_case
+from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.lockstep import Lockstep
+from tclearn.analysis.exploration.twins.search import (
+    FAIR_BATCH,
+    TwinsResult,
+    decision_rounds,
+    search,
+    violation_in,
+)
+from tclearn.analysis.exploration.twins.space import Bounds, Space
+from tclearn.analysis.exploration.twins.trace import trace
+from tclearn.config.sections import ProtocolSection
 from tclearn.consensus.messages import (
     AgreementInput,
     Broadcast,
@@ -18,27 +33,12 @@ from tclearn.consensus.protocols.authority import trusting_only
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.protocols.scp import ScpNode
 from tclearn.consensus.protocols.scp.voting import Tally
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.exploration.limits import Limit, parse_limit
-from tclearn.scenarios.exploration.system import System
-from tclearn.scenarios.exploration.twins.case import Case, parse_case
-from tclearn.scenarios.exploration.twins.configurations import Pace
-from tclearn.scenarios.exploration.twins.lockstep import Lockstep
-from tclearn.scenarios.exploration.twins.search import (
-    FAIR_BATCH,
-    TwinsResult,
-    decision_rounds,
-    search,
-    violation_in,
-)
-from tclearn.scenarios.exploration.twins.space import Bounds, Space
-from tclearn.scenarios.exploration.twins.trace import trace
-from tclearn.scenarios.runtime.nodes import agreement
-from tclearn.scenarios.scenario.sections import ProtocolSection
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.engine.nodes import agreement
 
 Rule = Callable[[list[NodeId]], QuorumSet]
 ALL = Limit()
@@ -303,7 +303,7 @@ def test_judging_that_counts_the_first_proposal_alone_is_found(
     """A leader of two faces stalled the slot for ever: each half waited for the value it knew."""
     of = system(protocol, 4)
     assert explored(of, 0, 0, live=True)[1].found is None
-    monkeypatch.setattr(tclearn.consensus.judging, "FACES_MAX", 1)
+    monkeypatch.setattr(tclearn.consensus.validity, "FACES_MAX", 1)
     _, report = explored(of, 0, 0, live=True)
     assert report.found is not None
     assert report.found.violation.property is Property.TERMINATION

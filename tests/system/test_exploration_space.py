@@ -9,22 +9,22 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
-from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.shrinking import shrink
-from tclearn.scenarios.exploration.system import ExplorationError, interchangeable
-from tclearn.scenarios.exploration.twins.case import (
+from tclearn.analysis.exploration.system import ExplorationError, interchangeable
+from tclearn.analysis.exploration.twins.case import (
     Case,
     Mutation,
     canonical,
     parse_case,
     smaller_cases,
 )
-from tclearn.scenarios.exploration.twins.configurations import Pace
-from tclearn.scenarios.exploration.twins.lockstep import Lockstep
-from tclearn.scenarios.exploration.twins.search import violation_in
-from tclearn.scenarios.exploration.twins.space import Bounds, Space, multiset, multiset_count
+from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.lockstep import Lockstep
+from tclearn.analysis.exploration.twins.search import violation_in
+from tclearn.analysis.exploration.twins.space import Bounds, Space, multiset, multiset_count
+from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.shrinking import shrink
 from tests.system.test_exploration_search import system
 
 

@@ -5,16 +5,16 @@ from typing import Any
 
 import pytest
 
+from tclearn.analysis.exploration.twins import lockstep as lockstep_module
+from tclearn.analysis.exploration.twins.case import Case
+from tclearn.analysis.exploration.twins.configurations import Configuration, Pace, Round
+from tclearn.analysis.exploration.twins.lockstep import Lockstep
+from tclearn.analysis.exploration.twins.space import Bounds, Space
+from tclearn.analysis.exploration.twins.trace import trace
 from tclearn.consensus.messages import AgreementInput, Begin, Broadcast, Justified, Receive
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.exploration.twins import lockstep as lockstep_module
-from tclearn.scenarios.exploration.twins.case import Case
-from tclearn.scenarios.exploration.twins.configurations import Configuration, Pace, Round
-from tclearn.scenarios.exploration.twins.lockstep import Lockstep
-from tclearn.scenarios.exploration.twins.space import Bounds, Space
-from tclearn.scenarios.exploration.twins.trace import trace
 from tests.system.test_exploration_search import system
 
 PROTOCOLS = ["majority", "authority", "pbft", "scp"]

@@ -7,15 +7,15 @@ from itertools import product
 
 import pytest
 
+from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
+from tclearn.analysis.exploration.schedules.execution import execute
+from tclearn.analysis.exploration.schedules.features import Features
+from tclearn.analysis.exploration.schedules.replica import receipts, signed_in
+from tclearn.analysis.exploration.schedules.schedule import Action, Move, Schedule, Setup
+from tclearn.analysis.exploration.schedules.systematic import SystematicSearch
+from tclearn.analysis.exploration.system import value_digests
 from tclearn.consensus.statements import values_of
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.exploration.schedules.attacker import prepare_testbed
-from tclearn.scenarios.exploration.schedules.execution import execute
-from tclearn.scenarios.exploration.schedules.features import Features
-from tclearn.scenarios.exploration.schedules.replica import receipts, signed_in
-from tclearn.scenarios.exploration.schedules.schedule import Action, Move, Schedule, Setup
-from tclearn.scenarios.exploration.schedules.systematic import SystematicSearch
-from tclearn.scenarios.exploration.system import value_digests
+from tclearn.simulation.consensus_only.properties import Property
 from tests.mutants.catalogue import MUTANTS
 from tests.places import CAMPAIGN
 from tests.system.test_exploration_search import system

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.agreement.trial import PROTOCOLS
+from tclearn.simulation.consensus_only.trial import PROTOCOLS
 from tests.mutants.catalogue import MUTANTS
 from tests.mutants.held_out import HELD_OUT
 from tests.mutants.hunting import explore, study

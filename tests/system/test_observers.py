@@ -11,6 +11,14 @@ from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from ruamel.yaml import YAML
 
+from tclearn.analysis.leakage.epoch_keys import held_epochs, read_card
+from tclearn.analysis.leakage.matrix import Matrix, matrix_of, tap_of
+from tclearn.analysis.leakage.quantum_horizon import DEFAULT, Algorithm, Years, read_years, steps
+from tclearn.analysis.leakage.transcript import parts_of
+from tclearn.analysis.replay.rerun import replayed
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import parse
+from tclearn.config.scenario import Scenario
 from tclearn.crypto.channel import ChannelError, Receiver, SessionKeys, Suite
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.keys.identity import NodeId
@@ -18,17 +26,9 @@ from tclearn.crypto.masking import payload_count, read_words, unmasked
 from tclearn.crypto.norm_proof import check_sum
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.norm import decode_proof_file, params_of
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.observers.epoch_keys import held_epochs, read_card
-from tclearn.scenarios.observers.matrix import Matrix, matrix_of, tap_of
-from tclearn.scenarios.observers.overheard import parts_of
-from tclearn.scenarios.observers.years import DEFAULT, Algorithm, Years, read_years, steps
-from tclearn.scenarios.replay.rerun import replayed
-from tclearn.scenarios.runs.inputs import RunInputs
-from tclearn.scenarios.runs.wiretap import KIND, Wiretap, readable
-from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.wiretap import KIND, Wiretap, readable
 from tests.system.engine import MADE_BY, SMALL
 
 PROVEN = {"proof": {"norm_bound": 1.0}, "training": {"epochs": 1, "scheme": "fedavg"}, "rounds": 1}

@@ -5,16 +5,16 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.config.errors import MisfitError
+from tclearn.config.load import parse
+from tclearn.config.plugins import OwnCodeError
 from tclearn.consensus.statements import Message
-from tclearn.scenarios.adversaries import interposer_of
-from tclearn.scenarios.agreement.phases import phases_of
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.run import TrialOutcome, run_trial
-from tclearn.scenarios.agreement.trial import Trial, trial_of
-from tclearn.scenarios.errors import MisfitError
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.scenario.own_code import OwnCodeError
+from tclearn.simulation.adversaries import interposer_of
+from tclearn.simulation.consensus_only.phases import phases_of
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial
+from tclearn.simulation.consensus_only.trial import Trial, trial_of
+from tclearn.simulation.engine.findings import Status
 from tests.system.engine import run
 from tests.system.own_code import EXAMPLES, A, B, allowed, written
 from tests.system.trials import MINUTE_US, coalition, faults, names, status

@@ -5,25 +5,25 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.analysis.exploration.limits import Limit
+from tclearn.analysis.exploration.system import system_of
+from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.lockstep import Lockstep
+from tclearn.analysis.exploration.twins.search import TwinsResult, search
+from tclearn.analysis.exploration.twins.space import Bounds, Space
+from tclearn.config.load import parse
+from tclearn.config.plugins import OwnCodeError
 from tclearn.consensus.quorums.sets import QuorumSet
-from tclearn.scenarios.adversaries import plan_split
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.properties import Property as Explored
-from tclearn.scenarios.agreement.run import run_trial
-from tclearn.scenarios.agreement.trial import Trial
-from tclearn.scenarios.exploration.limits import Limit
-from tclearn.scenarios.exploration.system import system_of
-from tclearn.scenarios.exploration.twins.configurations import Pace
-from tclearn.scenarios.exploration.twins.lockstep import Lockstep
-from tclearn.scenarios.exploration.twins.search import TwinsResult, search
-from tclearn.scenarios.exploration.twins.space import Bounds, Space
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.load import parse
-from tclearn.scenarios.scenario.own_code import OwnCodeError
-from tclearn.scenarios.studies.cell import replications
-from tclearn.scenarios.studies.identity import identity_of
-from tclearn.scenarios.studies.plan import plan
-from tclearn.scenarios.studies.source import parse as parse_study
+from tclearn.simulation.adversaries import plan_split
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.properties import Property as Explored
+from tclearn.simulation.consensus_only.run import run_trial
+from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.engine.findings import Status
+from tclearn.studies.cell import replications
+from tclearn.studies.identity import identity_of
+from tclearn.studies.plan import plan
+from tclearn.studies.source import parse as parse_study
 from tests.system.own_code import EXAMPLES, allowed, written
 from tests.system.trials import MINUTE_US, coalition, faults, names, run, silent, status, violated
 

@@ -7,13 +7,13 @@ import numpy as np
 import pytest
 import torch
 
+from tclearn.config.plugins import OwnCodeError
 from tclearn.fl.aggregation.rules import Setting, check_chain, combined
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
-from tclearn.fl.cohort import Samples
 from tclearn.fl.collusion import AttackerKnowledge
+from tclearn.fl.data import Samples
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
-from tclearn.scenarios.coalition.learning.own_learning import attacks_of, check_of, rule_of
-from tclearn.scenarios.scenario.own_code import OwnCodeError
+from tclearn.simulation.coalition.learning.plugins import attacks_of, check_of, rule_of
 from tests.system.own_code import EXAMPLES, allowed, written
 
 LEARNING = str(EXAMPLES / "learning.py")

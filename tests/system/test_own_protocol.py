@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.config.plugins import OwnCodeError
+from tclearn.config.sections import BuiltIn
 from tclearn.consensus.messages import (
     Accuse,
     Broadcast,
@@ -17,9 +19,7 @@ from tclearn.consensus.messages import (
 )
 from tclearn.consensus.proofs.forensics import contradiction
 from tclearn.consensus.statements import Growing, Message, Vote
-from tclearn.scenarios.runtime.protocols import BUILT_IN, protocol_kind
-from tclearn.scenarios.scenario.own_code import OwnCodeError
-from tclearn.scenarios.scenario.sections import BuiltIn
+from tclearn.simulation.engine.protocols import BUILT_IN, protocol_kind
 from tests.system.own_code import (
     EXAMPLES,
     H1,

@@ -11,7 +11,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.fl.cohort.timeline import NEVER, Calendar
+from tclearn.analysis.replay.levels import with_replay
+from tclearn.config.data import timeline_of
+from tclearn.config.load import parse
+from tclearn.fl.data.timeline import NEVER, Calendar
 from tclearn.ledger import chain, models
 from tclearn.ledger.audit import AuditOptions, Level, audit_run
 from tclearn.ledger.errors import StoreError, Violation
@@ -20,15 +23,12 @@ from tclearn.ledger.format.block import RecordType, core_hash
 from tclearn.ledger.storage.budget import BudgetBook
 from tclearn.ledger.storage.record_list import read_record_list
 from tclearn.ledger.storage.segments import BUDGET_FILE
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learning import batch_training
-from tclearn.scenarios.coalition.learning.judge import Judge
-from tclearn.scenarios.coalition.learning_alone import learn
-from tclearn.scenarios.replay.levels import with_replay
-from tclearn.scenarios.runs.running import resume, run
-from tclearn.scenarios.runs.walk import walk
-from tclearn.scenarios.scenario.data import timeline_of
-from tclearn.scenarios.scenario.load import parse
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.learning import batch_training
+from tclearn.simulation.coalition.learning.judge import Judge
+from tclearn.simulation.runs.running import resume, run
+from tclearn.simulation.runs.walk import walk
 
 SCENARIO = """
 scenario: records

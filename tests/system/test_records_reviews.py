@@ -5,17 +5,17 @@ from itertools import combinations
 import numpy as np
 import pytest
 
-from tclearn.fl.cohort.review_sums import PATIENTS_MIN
-from tclearn.fl.cohort.timeline import NEVER
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import load
+from tclearn.fl.data.review_sums import PATIENTS_MIN
+from tclearn.fl.data.timeline import NEVER
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.notice import OpinionNotice, QualityNotice
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.runs.running import run
-from tclearn.scenarios.scenario.load import load
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.runs.running import run
 
 from .test_records import audit_with_data, scenario, steps_of
 

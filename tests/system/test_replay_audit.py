@@ -16,16 +16,20 @@ from typing import Any
 
 import pytest
 
+from tclearn.analysis.replay import ReplayReport, audit_by_replay
+from tclearn.config.load import load, parse, resolved_yaml
+from tclearn.config.provenance import Provenance, environment, provenance, sources
+from tclearn.config.scenario import Scenario
 from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, Verdict, signing_fields
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.candidate import Candidate, claim_for
-from tclearn.fl.cohort import Samples
+from tclearn.fl.data import Samples
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.validate import AcceptanceThreshold, evaluate
 from tclearn.ledger.audit import audit_run
-from tclearn.ledger.audit.subject import replica_directories
+from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import (
     Block,
@@ -42,18 +46,14 @@ from tclearn.ledger.format.genesis import Genesis, run_digest
 from tclearn.ledger.format.seal import ProposalSeal, Seal, VerdictSeal, VoteSeal, sealed_statement
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_records
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.coalition.learning.batch_training import BatchTraining
-from tclearn.scenarios.coalition.learning.candidates import claim_of, model_file
-from tclearn.scenarios.coalition.learning.judge import FIRST_BAR
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.replay import ReplayReport, audit_by_replay
-from tclearn.scenarios.runs import inputs as replay_inputs
-from tclearn.scenarios.runs.inputs import RunInputs
-from tclearn.scenarios.runtime.directory import RunDirectory
-from tclearn.scenarios.scenario.load import load, parse, resolved_yaml
-from tclearn.scenarios.scenario.provenance import Provenance, environment, provenance, sources
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.learning.batch_training import BatchTraining
+from tclearn.simulation.coalition.learning.candidates import claim_of, model_file
+from tclearn.simulation.coalition.learning.judge import FIRST_BAR
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.runs import inputs as replay_inputs
+from tclearn.simulation.runs.inputs import RunInputs
 from tests.places import ROOT
 
 SMALL = """
@@ -657,7 +657,7 @@ def test_progress_goes_to_the_end_of_each_task(small: Path) -> None:
 
 def test_importing_the_package_loads_neither_torch_nor_simpy() -> None:
     program = (
-        "import sys, tclearn.scenarios.replay\n"
+        "import sys, tclearn.analysis.replay\n"
         "print([name for name in ('torch', 'simpy') if name in sys.modules])"
     )
     done = subprocess.run(

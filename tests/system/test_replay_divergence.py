@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.analysis.replay.divergence import Divergence, first_divergence
+from tclearn.cli.commands.ledger import diff as diff_command
+from tclearn.cli.output import show
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Core, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.scenarios.cli.commands.ledger import diff as diff_command
-from tclearn.scenarios.cli.output import show
-from tclearn.scenarios.replay.divergence import Divergence, first_divergence
 from tests.core.forge import Forge, model_bytes, start
 from tests.corpus.attacks import ATTACKS, staged, whole
 

@@ -5,21 +5,21 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from tclearn.analysis.leakage.matrix import observe
+from tclearn.analysis.leakage.patients import check_invertible
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import load, parse
+from tclearn.fl.planning.baselines import best_returns, usual_returns
 from tclearn.fl.planning.dosing import DOSES_GY, WEEKS, DosePlanning
 from tclearn.fl.planning.patients import dose_planning
-from tclearn.fl.planning.yardsticks import best_returns, usual_returns
-from tclearn.scenarios.coalition.founding import found
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.observers.matrix import observe
-from tclearn.scenarios.observers.patients import check_invertible
-from tclearn.scenarios.runs import wiretap
-from tclearn.scenarios.runs.inputs import RunInputs
-from tclearn.scenarios.runs.joint_key_cheats import _Round, try_cheats
-from tclearn.scenarios.runs.norm_proofs import rule_words
-from tclearn.scenarios.runs.running import run
-from tclearn.scenarios.runs.summary import Cheats, read_summary
-from tclearn.scenarios.runs.wire_meter import meter_for
-from tclearn.scenarios.scenario.load import load, parse
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.runs import wiretap
+from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.norm_proofs import rule_words
+from tclearn.simulation.runs.running import run
+from tclearn.simulation.runs.summary import Cheats, read_summary
+from tclearn.simulation.runs.threshold_he_attacks import _Round, try_cheats
+from tclearn.simulation.runs.wire_meter import meter_for
 from tests.system.engine import SMALL
 
 PROVEN = ("training.scheme=fedavg", "proof.norm_bound=1")

@@ -5,7 +5,7 @@ import random
 import pytest
 import simpy
 
-from tclearn.scenarios.runtime.clock import WINDOW_US, Clock
+from tclearn.simulation.engine.clock import WINDOW_US, Clock
 
 SPREADS = [3, WINDOW_US, 5 * WINDOW_US, 1000 * WINDOW_US]
 

@@ -16,6 +16,8 @@ from typing import Any
 
 import pytest
 
+from tclearn.config.load import parse, resolved_yaml
+from tclearn.config.scenario import Scenario
 from tclearn.consensus.messages import (
     Begin,
     Externalize,
@@ -30,20 +32,18 @@ from tclearn.consensus.statements import Proposal, Statement
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.scenarios.agreement.nodes import node_of
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.run import run_events
-from tclearn.scenarios.agreement.trial import Trial, Verdicts, trial_of
-from tclearn.scenarios.agreement.values import SlotValues, accepts, reason_of
-from tclearn.scenarios.coalition.costs import CostProfile
-from tclearn.scenarios.coalition.founding import Coalition, found
-from tclearn.scenarios.coalition.hospital.judgement import judge
-from tclearn.scenarios.coalition.run import simulate
-from tclearn.scenarios.coalition.state.slot import Slot
-from tclearn.scenarios.runtime.directory import RunDirectory
-from tclearn.scenarios.runtime.findings import Invariant
-from tclearn.scenarios.scenario.load import parse, resolved_yaml
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.simulation.coalition.bootstrap import Coalition, found
+from tclearn.simulation.coalition.costs import CostProfile
+from tclearn.simulation.coalition.hospital.validation import judge
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.coalition.state.slot import Slot
+from tclearn.simulation.consensus_only.nodes import node_of
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.run import run_events
+from tclearn.simulation.consensus_only.trial import Trial, Verdicts, trial_of
+from tclearn.simulation.consensus_only.values import SlotValues, accepts, reason_of
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.engine.findings import Invariant
 from tests.system.engine import MADE_BY
 
 ROUNDS = 2
@@ -167,7 +167,7 @@ def by_coalition(scenario: Scenario, trial: Trial, folder: Path) -> Course:
     with pytest.MonkeyPatch.context() as patch:
         for name in ("fsync", "fdatasync"):  # nobody cuts the power here
             patch.setattr(os, name, lambda _: None)
-        patch.setattr("tclearn.scenarios.coalition.hospital.member.judge", judged)
+        patch.setattr("tclearn.simulation.coalition.hospital.hospital.judge", judged)
         outcome = simulate(scenario, coalition, directory, lambda _: None, lambda: None, course)
     course.verdicts = {each: outcome.findings[Invariant(each)].status.value for each in COMPARED}
     return course
@@ -204,11 +204,11 @@ def by_agreement(trial: Trial, known: Course) -> Course:
     make: Callable[..., Node] = node_of
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
-            "tclearn.scenarios.agreement.run.node_of",
+            "tclearn.simulation.consensus_only.run.node_of",
             lambda *given: Followed(given[2], make(*given)),
         )
-        patch.setattr("tclearn.scenarios.agreement.payload.values_of", values_of)
-        patch.setattr("tclearn.scenarios.agreement.payload.proposal_of", proposal_of)
+        patch.setattr("tclearn.simulation.consensus_only.payload.values_of", values_of)
+        patch.setattr("tclearn.simulation.consensus_only.payload.proposal_of", proposal_of)
         outcome = run_events(trial)
     findings: Mapping[Property, Any] = outcome.findings
     course.end_us = outcome.end_us

@@ -6,15 +6,15 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.agreement.minimise import trace_lines
-from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial
-from tclearn.scenarios.errors import SimulationError
-from tclearn.scenarios.runtime.clock import Clock
-from tclearn.scenarios.runtime.network import Traffic
-from tclearn.scenarios.runtime.network.cuts import Disturbances, disturbances_of
-from tclearn.scenarios.runtime.network.uniform import UniformNetwork, serves
-from tclearn.scenarios.scenario.network import NetworkSection
-from tclearn.scenarios.scenario.sections import Protocol
+from tclearn.config.errors import SimulationError
+from tclearn.config.network import NetworkSection
+from tclearn.config.sections import Protocol
+from tclearn.simulation.consensus_only.minimise import trace_lines
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial
+from tclearn.simulation.engine.clock import Clock
+from tclearn.simulation.engine.network import Traffic
+from tclearn.simulation.engine.network.partitions import Disturbances, disturbances_of
+from tclearn.simulation.engine.network.uniform import UniformNetwork, serves
 from tests.system.trials import MINUTE_US, coalition, faults, names, run
 
 CONSTANT = {"latency": {"distribution": "constant", "value": "20 ms"}}

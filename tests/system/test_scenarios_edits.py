@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.errors import LeftOutWarning, ScenarioError
-from tclearn.scenarios.scenario.load import library, load, parse, resolved_yaml
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.studies.plan import plan
-from tclearn.scenarios.studies.source import parse as parse_study
+from tclearn.config.errors import LeftOutWarning, ScenarioError
+from tclearn.config.load import library, load, parse, resolved_yaml
+from tclearn.config.scenario import Scenario
+from tclearn.studies.plan import plan
+from tclearn.studies.source import parse as parse_study
 
 NEEDS_ITS_HOSPITALS = {
     "scp-hierarchical": "unknown hospital 'aachen'",

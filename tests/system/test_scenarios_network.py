@@ -10,16 +10,16 @@ import simpy
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.scenarios.errors import SimulationError
-from tclearn.scenarios.runtime.network.channel import Traffic
-from tclearn.scenarios.runtime.network.cuts import cuts_between, disturbances_of, release_us
-from tclearn.scenarios.runtime.network.delays import draw
-from tclearn.scenarios.runtime.network.network import RoutedNetwork
-from tclearn.scenarios.runtime.network.topology import build
-from tclearn.scenarios.scenario.faults import Partition
-from tclearn.scenarios.scenario.network import Latency
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.scenario.streams import stream
+from tclearn.config.errors import SimulationError
+from tclearn.config.faults import Partition
+from tclearn.config.network import Latency
+from tclearn.config.rng import stream
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.engine.network.channel import Traffic
+from tclearn.simulation.engine.network.delays import draw
+from tclearn.simulation.engine.network.network import RoutedNetwork
+from tclearn.simulation.engine.network.partitions import cuts_between, disturbances_of, release_us
+from tclearn.simulation.engine.network.topology import build
 
 CONSTANT = {"distribution": "constant", "value": "10 ms"}
 A, B, C, D = "hospital-1", "hospital-2", "hospital-3", "hospital-4"

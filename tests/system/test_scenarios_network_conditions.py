@@ -9,12 +9,12 @@ import simpy
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.scenarios.runtime.network.channel import BACKOFF_MAX_US, RETRIES_MAX, Traffic
-from tclearn.scenarios.runtime.network.cuts import disturbances_of
-from tclearn.scenarios.runtime.network.network import RoutedNetwork
-from tclearn.scenarios.runtime.network.topology import build
-from tclearn.scenarios.scenario.faults import Delay, Firewall, Partition
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.config.faults import Delay, Firewall, Partition
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.engine.network.channel import BACKOFF_MAX_US, RETRIES_MAX, Traffic
+from tclearn.simulation.engine.network.network import RoutedNetwork
+from tclearn.simulation.engine.network.partitions import disturbances_of
+from tclearn.simulation.engine.network.topology import build
 
 CONSTANT = {"distribution": "constant", "value": "10 ms"}
 UNIFORM = {"distribution": "uniform", "low": "1 ms", "high": "50 ms"}

@@ -10,16 +10,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.runtime.network.delays import Sample, draw, mean_us, sampled
-from tclearn.scenarios.runtime.network.topology import Routes, build
-from tclearn.scenarios.scenario.delay_files import read_delays
-from tclearn.scenarios.scenario.load import load, parse, resolved_yaml, scenario_digest
-from tclearn.scenarios.scenario.network import Constant, Lognormal
-from tclearn.scenarios.scenario.network_files import read_graph
-from tclearn.scenarios.scenario.region_presets import PRESETS, region_preset, regions_of
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.scenario.streams import stream
+from tclearn.config.delay_files import read_delays
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import load, parse, resolved_yaml, scenario_digest
+from tclearn.config.network import Constant, Lognormal
+from tclearn.config.network_files import read_graph
+from tclearn.config.region_presets import PRESETS, region_preset, regions_of
+from tclearn.config.rng import stream
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.engine.network.delays import Sample, draw, mean_us, sampled
+from tclearn.simulation.engine.network.topology import Routes, build
 from tests.places import ROOT
 
 HOSPITALS = ("ghent", "leuven", "liege")

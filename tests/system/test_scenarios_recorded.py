@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.scenarios.coalition.costs import PROFILES
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.replay import audit_by_replay, replay
-from tclearn.scenarios.runs.recorded import unpacked, with_data
-from tclearn.scenarios.scenario.load import load, scenario_digest
+from tclearn.analysis.replay import audit_by_replay, replay
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import load, scenario_digest
+from tclearn.simulation.coalition.costs import PROFILES
+from tclearn.simulation.runs.recorded import unpacked, with_data
 from tests.system.recorded import SMALL, recorded
 
 TEXT = f"""{SMALL}

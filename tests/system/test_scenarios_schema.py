@@ -5,13 +5,13 @@ from typing import Any
 import pytest
 from pydantic import ValidationError
 
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario.error_messages import sentences
-from tclearn.scenarios.scenario.faults import Crash, Partition, SignFlip, Twin, hospital_of, twin_of
-from tclearn.scenarios.scenario.load import json_schema, parse
-from tclearn.scenarios.scenario.network import Constant, Lognormal
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.scenario.yaml_places import dotted
+from tclearn.config.error_messages import sentences
+from tclearn.config.errors import ScenarioError
+from tclearn.config.faults import Crash, Partition, SignFlip, Twin, hospital_of, twin_of
+from tclearn.config.load import json_schema, parse
+from tclearn.config.network import Constant, Lognormal
+from tclearn.config.scenario import Scenario
+from tclearn.config.yaml_loader import dotted
 
 
 def scenario(**fields: Any) -> Scenario:

@@ -14,22 +14,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tclearn.config import document
+from tclearn.config.document import DOCUMENT_SIZE_MAX
+from tclearn.config.errors import ScenarioError
+from tclearn.config.fields import PART_MAX_PPM
+from tclearn.config.load import library, load, parse, resolved, resolved_yaml, scenario_digest
+from tclearn.config.network import Constant
+from tclearn.config.scenario import Scenario
+from tclearn.config.source import open_document
 from tclearn.crypto.digest import Digest
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario import document
-from tclearn.scenarios.scenario.document import DOCUMENT_SIZE_MAX
-from tclearn.scenarios.scenario.fields import PART_MAX_PPM
-from tclearn.scenarios.scenario.load import (
-    library,
-    load,
-    parse,
-    resolved,
-    resolved_yaml,
-    scenario_digest,
-)
-from tclearn.scenarios.scenario.network import Constant
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.scenario.source import open_document
 from tests.places import ROOT
 
 FAULTY: list[tuple[str, tuple[str, ...], str]] = [

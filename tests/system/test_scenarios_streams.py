@@ -4,7 +4,7 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.scenarios.scenario.streams import stream, stream_seed
+from tclearn.config.rng import stream, stream_seed
 
 SEED = 8726284900245786267
 DRAWN = [3024481098, 2439350292, 1590089017, 541205045]

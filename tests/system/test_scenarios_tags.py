@@ -4,14 +4,14 @@ from typing import Any
 
 import pytest
 
+from tclearn.analysis.quorums.scenario import scenario_trust
+from tclearn.config.errors import ScenarioError
+from tclearn.config.faults import Firewall, Partition, Silence
+from tclearn.config.load import parse, resolved_yaml
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.adversaries import expanded
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario.faults import Firewall, Partition, Silence
-from tclearn.scenarios.scenario.load import parse, resolved_yaml
-from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.trust.scenario import scenario_trust
+from tclearn.simulation.adversaries import expanded
 
 TAGGED = """\
 scenario: x

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.scenarios.errors import SimulationError
-from tclearn.scenarios.runtime.network.topology import Routes, build, mean_us
-from tclearn.scenarios.scenario.scenario import Scenario
+from tclearn.config.errors import SimulationError
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.engine.network.topology import Routes, build, mean_us
 
 CONSTANT = {"distribution": "constant", "value": "10 ms"}
 

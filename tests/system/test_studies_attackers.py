@@ -2,9 +2,9 @@
 
 import pytest
 
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario.load import load, resolved_yaml
-from tclearn.scenarios.studies.cell import scenario_of
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import load, resolved_yaml
+from tclearn.studies.cell import scenario_of
 from tests.system.studies import Here, convict, planned, run
 
 PRICED = """

@@ -7,19 +7,19 @@ from typing import Any
 
 import pytest
 
+from tclearn.config.errors import ScenarioError
+from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.consensus.protocols.scp.leaders import Electorate
-from tclearn.consensus.quorums.masks import Trust
+from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.adversaries.splitting import divided_by, splits
-from tclearn.scenarios.agreement.wire import CHAIN_ID
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
-from tclearn.scenarios.studies.bounds.quorums import Quorums, quorums_of
-from tclearn.scenarios.studies.chance import Chance, drawn
-from tclearn.scenarios.studies.placement import place
-from tclearn.scenarios.studies.statistics import paired_rates_interval
-from tclearn.scenarios.studies.theory import chance_theory
+from tclearn.simulation.adversaries.splitting import divided_by, splits
+from tclearn.simulation.consensus_only.wire import CHAIN_ID
+from tclearn.studies.bounds.quorums import Quorums, quorums_of
+from tclearn.studies.placement import place
+from tclearn.studies.random_faults import Chance, drawn
+from tclearn.studies.statistics import paired_rates_interval
+from tclearn.studies.theory import chance_theory
 from tests.system.studies import Here, planned, run
 from tests.system.test_studies_theory import organisations, scenario
 

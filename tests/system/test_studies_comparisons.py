@@ -5,13 +5,13 @@ from statistics import NormalDist
 import numpy as np
 import pytest
 
-from tclearn.fl.cohort.scanners import low_dose
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.scenario.data import drawn_data
-from tclearn.scenarios.studies.comparisons import Comparisons
-from tclearn.scenarios.studies.estimates import cell_result, mean_of
-from tclearn.scenarios.studies.findings import judged
-from tclearn.scenarios.studies.statistics import mean_interval, rate_interval
+from tclearn.config.data import drawn_data
+from tclearn.config.errors import ScenarioError
+from tclearn.fl.data.scanners import low_dose
+from tclearn.studies.comparisons import Comparisons
+from tclearn.studies.estimates import cell_result, mean_of
+from tclearn.studies.findings import judged
+from tclearn.studies.statistics import mean_interval, rate_interval
 from tests.system.studies import RATES, Here, planned, run
 
 SCORES = """

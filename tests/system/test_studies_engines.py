@@ -19,16 +19,16 @@ import pytest
 
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import StoreError
-from tclearn.scenarios.studies.cell import BatchResult, replications, versions
-from tclearn.scenarios.studies.coordinate import carry_out
-from tclearn.scenarios.studies.engines.choice import choose
-from tclearn.scenarios.studies.engines.engine import WorkersLost
-from tclearn.scenarios.studies.engines.local import RESTARTS_MAX, LocalEngine
-from tclearn.scenarios.studies.errors import StudyError
-from tclearn.scenarios.studies.family import Cell
-from tclearn.scenarios.studies.identity import identity_of
-from tclearn.scenarios.studies.store import StudyDirectory
-from tclearn.scenarios.studies.task import Task
+from tclearn.studies.cell import BatchResult, replications, versions
+from tclearn.studies.engines.choice import choose
+from tclearn.studies.engines.engine import WorkersLost
+from tclearn.studies.engines.local import RESTARTS_MAX, LocalEngine
+from tclearn.studies.errors import StudyError
+from tclearn.studies.family import Cell
+from tclearn.studies.identity import identity_of
+from tclearn.studies.scheduler import carry_out
+from tclearn.studies.store import StudyDirectory
+from tclearn.studies.task import Task
 from tests.product.program import environment
 from tests.system.studies import RATES, SMALL, Nobody, files, planned, run
 
@@ -202,7 +202,7 @@ def test_a_missing_library_is_a_sentence_with_the_command(monkeypatch: pytest.Mo
 def test_a_loop_of_the_library_that_starts_late_is_tried_again(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    from tclearn.scenarios.studies.engines import cluster as engine
+    from tclearn.studies.engines import cluster as engine
 
     tried: list[str] = []
 
@@ -329,7 +329,7 @@ def test_workers_of_another_version_or_with_other_sources_are_refused(
             ("sources", lambda: sha256(b"after a commit"), "sources"),
             ("environment", lambda learning: {"numpy": f"0.{learning}"}, "numpy"),
         ):
-            monkeypatch.setattr(f"tclearn.scenarios.studies.cell.{name}", ours)
+            monkeypatch.setattr(f"tclearn.studies.cell.{name}", ours)
             with pytest.raises(StudyError, match=rf"the worker tcp:.* has {differing} "):
                 choose("dask", None, address, "protocol")
             monkeypatch.undo()

@@ -7,15 +7,15 @@ from typing import Any
 import pytest
 
 from tclearn import load_study
-from tclearn.scenarios.runs.errors import ReportError
-from tclearn.scenarios.studies.claims import Expectation
-from tclearn.scenarios.studies.engines.local import LocalEngine
-from tclearn.scenarios.studies.family import Family
-from tclearn.scenarios.studies.findings import judged
-from tclearn.scenarios.studies.statistics import rate_interval
-from tclearn.scenarios.studies.store import RESULTS_FILE, as_json
-from tclearn.scenarios.studies.thresholds import Seen, threshold_result
-from tclearn.scenarios.studies.work import Job, Plain, Search, job_of
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.studies.claims import Expectation
+from tclearn.studies.engines.local import LocalEngine
+from tclearn.studies.family import Family
+from tclearn.studies.findings import judged
+from tclearn.studies.statistics import rate_interval
+from tclearn.studies.store import RESULTS_FILE, as_json
+from tclearn.studies.thresholds import Seen, threshold_result
+from tclearn.studies.work import Job, Plain, Search, job_of
 from tests.system.studies import RATES, SMALL, planned, run
 
 

@@ -8,7 +8,7 @@ from tests.places import ROOT
 SCRIPT = """
 import sys
 from pathlib import Path
-import tclearn.scenarios.studies.engines.local
+import tclearn.studies.engines.local
 from tests.system.studies import SMALL, Here, planned, run
 assert run(planned(SMALL, "sweep.hospitals=[4]"), Here(), Path(sys.argv[1]))["as_expected"]
 print(*sys.modules)

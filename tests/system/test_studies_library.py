@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.scenarios.studies.plan import plan
-from tclearn.scenarios.studies.source import library, load
+from tclearn.studies.plan import plan
+from tclearn.studies.source import library, load
 from tests.system.studies import Here, run
 
 REDUCED: dict[str, tuple[str, ...]] = {

@@ -7,16 +7,16 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.studies.cell import BatchResult, replications
-from tclearn.scenarios.studies.claims import Expectation
-from tclearn.scenarios.studies.coordinate import carry_out
-from tclearn.scenarios.studies.identity import identity_of
-from tclearn.scenarios.studies.measures import measures_of
-from tclearn.scenarios.studies.plan import StudyPlan, plan
-from tclearn.scenarios.studies.source import load
-from tclearn.scenarios.studies.store import new_directory
-from tclearn.scenarios.studies.summary import summarise
-from tclearn.scenarios.studies.task import Task
+from tclearn.studies.cell import BatchResult, replications
+from tclearn.studies.claims import Expectation
+from tclearn.studies.identity import identity_of
+from tclearn.studies.measures import measures_of
+from tclearn.studies.plan import StudyPlan, plan
+from tclearn.studies.scheduler import carry_out
+from tclearn.studies.source import load
+from tclearn.studies.store import new_directory
+from tclearn.studies.summary import summarise
+from tclearn.studies.task import Task
 
 FLIP = "{faulty.fault: {kind: poison, attack: sign-flip, factor: 20}}"
 NOISE = "{kind: poison, hospital: hospital-2, attack: gaussian, sigma: 50, forges: true}"

@@ -4,12 +4,12 @@ from typing import Any
 
 import pytest
 
+from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.analysis import Fbas, minimum_blocking_set
 from tclearn.consensus.quorums.sets import greatest_quorum
-from tclearn.scenarios.adversaries.splitting import minimum_splitting, splits
-from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
-from tclearn.scenarios.studies.errors import StudyError
-from tclearn.scenarios.studies.placement import Placement, Purpose, place, purpose_of
+from tclearn.simulation.adversaries.splitting import minimum_splitting, splits
+from tclearn.studies.errors import StudyError
+from tclearn.studies.placement import Placement, Purpose, place, purpose_of
 from tests.system.test_studies_theory import organisations, scenario
 
 PLACEMENTS: tuple[Placement, ...] = ("last", "first", "random", "targeted")

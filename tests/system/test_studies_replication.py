@@ -9,14 +9,14 @@ from typing import Any
 
 import pytest
 
-from tclearn.scenarios.agreement.run import run_trial
-from tclearn.scenarios.agreement.trial import PROTOCOLS, Trial, Verdicts, trial_of
-from tclearn.scenarios.agreement.values import accepts
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.studies.judgement import judged
-from tclearn.scenarios.studies.measures import MEASURES, Fidelity, Row, measures_of
-from tclearn.scenarios.studies.replication import full_row, protocol_row
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.consensus_only.run import run_trial
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts, trial_of
+from tclearn.simulation.consensus_only.values import accepts
+from tclearn.simulation.engine.findings import Status
+from tclearn.studies.judgement import judged
+from tclearn.studies.measures import MEASURES, Fidelity, Row, measures_of
+from tclearn.studies.replication import full_row, protocol_row
 from tests.system.trials import coalition
 
 STATUSES = {"held", "violated", "undecided"}

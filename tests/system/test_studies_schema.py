@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.scenarios.errors import ScenarioError
-from tclearn.scenarios.studies import plan as planning
-from tclearn.scenarios.studies.identity import identity_of
-from tclearn.scenarios.studies.plan import plan
-from tclearn.scenarios.studies.source import library, load, parse, resolved, resolved_yaml
+from tclearn.config.errors import ScenarioError
+from tclearn.studies import plan as planning
+from tclearn.studies.identity import identity_of
+from tclearn.studies.plan import plan
+from tclearn.studies.source import library, load, parse, resolved, resolved_yaml
 from tests.system.studies import RATES, SMALL, planned
 
 HEAD = "study: x\nscenario: {hospitals: 4, protocol: {name: majority}}\n"

@@ -11,8 +11,8 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 from scipy import stats
 
-from tclearn.scenarios.studies.errors import StudyError
-from tclearn.scenarios.studies.statistics import (
+from tclearn.studies.errors import StudyError
+from tclearn.studies.statistics import (
     Decision,
     Interval,
     Located,

@@ -9,21 +9,21 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum, is_quorum_slice
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.agreement.trial import Verdicts, trial_of
-from tclearn.scenarios.scenario.quorum_sets import declared_quorum_sets
-from tclearn.scenarios.scenario.scenario import Scenario
-from tclearn.scenarios.studies.bounds.formula import AtLeast, satisfying_counts
-from tclearn.scenarios.studies.bounds.quorums import Quorums, quorums_of
-from tclearn.scenarios.studies.bounds.search import Subsets, least_overlap
-from tclearn.scenarios.studies.errors import StudyError
-from tclearn.scenarios.studies.family import Family, Question
-from tclearn.scenarios.studies.placement import Placement, place, purpose_of
-from tclearn.scenarios.studies.replication import protocol_row
-from tclearn.scenarios.studies.statistics import Located
-from tclearn.scenarios.studies.task import Task
-from tclearn.scenarios.studies.theory import family_theory, theory_of
+from tclearn.simulation.consensus_only.trial import Verdicts, trial_of
+from tclearn.studies.bounds.formula import AtLeast, satisfying_counts
+from tclearn.studies.bounds.quorums import Quorums, quorums_of
+from tclearn.studies.bounds.search import Subsets, least_overlap
+from tclearn.studies.errors import StudyError
+from tclearn.studies.family import Family, Question
+from tclearn.studies.placement import Placement, place, purpose_of
+from tclearn.studies.replication import protocol_row
+from tclearn.studies.statistics import Located
+from tclearn.studies.task import Task
+from tclearn.studies.theory import family_theory, theory_of
 from tests.system.studies import formula_of
 from tests.system.trials import VOTING
 

@@ -2,10 +2,10 @@
 
 import pytest
 
+from tclearn.config import quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet
-from tclearn.scenarios.scenario import quorum_sets
-from tclearn.scenarios.studies.cell import scenario_of, trial_at
-from tclearn.scenarios.studies.findings import is_refuted
+from tclearn.studies.cell import scenario_of, trial_at
+from tclearn.studies.findings import is_refuted
 from tests.places import ROOT
 from tests.system.studies import Here, convict, planned, run
 

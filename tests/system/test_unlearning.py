@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.fl.membership import attack_auc
-from tclearn.scenarios.scenario.load import load
-from tclearn.scenarios.studies.unlearning import excess_of, measure_unlearning
+from tclearn.config.load import load
+from tclearn.fl.membership_inference import attack_auc
+from tclearn.studies.unlearning import excess_of, measure_unlearning
 
 LOSSES = st.lists(st.integers(0, 4), min_size=1, max_size=6)
 

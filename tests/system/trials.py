@@ -5,15 +5,15 @@ from typing import Any
 
 from pydantic import TypeAdapter
 
+from tclearn.config.faults import Fault
+from tclearn.config.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.scenarios.adversaries.conduct import faulty_hospitals
-from tclearn.scenarios.agreement.properties import Property
-from tclearn.scenarios.agreement.run import TrialOutcome, run_trial
-from tclearn.scenarios.agreement.trial import Trial
-from tclearn.scenarios.runtime.findings import Status
-from tclearn.scenarios.scenario.faults import Fault
-from tclearn.scenarios.scenario.sections import Protocol
+from tclearn.simulation.adversaries.fault_model import faulty_hospitals
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial
+from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.engine.findings import Status
 
 _FAULTS: TypeAdapter[tuple[Fault, ...]] = TypeAdapter(tuple[Fault, ...])
 

@@ -48,7 +48,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.possession import POSSESSION_LABEL, prove_possession
 from tclearn.crypto.tensors import read_tensors, tensor_digest
 from tclearn.ledger.evidence.files import Evidence, FalseClaim, FalseOpening, FalseShares, FalseSum
-from tclearn.ledger.evidence.judgement import (
+from tclearn.ledger.evidence.verify import (
     Equivocation,
     FalseProof,
     FalseRowCount,

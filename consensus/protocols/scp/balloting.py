@@ -21,10 +21,16 @@ from tclearn.crypto.keys.identity import NodeId
 from ...errors import InvariantError, ProtocolError
 from ...messages import Broadcast, CancelTimer, Externalize, Output, Record, SetTimer
 from ...statements import COUNTER_MAX, Ballot, BallotStatement
+from .ballot_candidates import (
+    BallotGroup,
+    BallotTally,
+    boundaries_of,
+    candidates_of,
+    highest_interval,
+)
 from .order import is_newer
 from .phases import Phase, check_invariants, standing_of, statement_of
-from .pledges import Pledge, aborts, covers, is_compatible
-from .searching import BallotGroup, BallotTally, boundaries_of, candidates_of, highest_interval
+from .predicates import Pledge, aborts, covers, is_compatible
 from .timeouts import BALLOT_TIMER, ScpTimeouts
 
 ADVANCE_MAX = 50

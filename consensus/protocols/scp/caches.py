@@ -4,7 +4,7 @@ from .leaders import draw, leaders_of
 from .nomination import nomination_of, read
 from .order import move
 from .phases import statement_of
-from .pledges import parsed
+from .predicates import parsed
 
 
 def forget_slots() -> None:

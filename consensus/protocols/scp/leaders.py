@@ -15,7 +15,7 @@ from tclearn.crypto.encoding import Value
 from tclearn.crypto.keys.identity import NodeId
 
 from ...leaders import may_lead
-from ...quorums.masks import SliceMask, Trust
+from ...quorums.bitsets import SliceMask, Trust
 
 WEIGHT_MAX = 2**64 - 1
 """The weight of a node to itself: it is in each of its own slices."""

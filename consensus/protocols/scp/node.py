@@ -26,10 +26,11 @@ from ...messages import (
     Reject,
     TimerExpired,
 )
-from ...quorums.masks import SliceMask, Trust
+from ...quorums.bitsets import SliceMask, Trust
 from ...quorums.sets import QuorumSet, check_sane, quorum_set_digest
 from ...statements import BallotStatement, Externalized, Nominate, ScpStatement, Statement
-from . import balloting, nomination, pledges
+from . import balloting, nomination
+from . import predicates as pledges
 from .balloting import Balloting
 from .leaders import electorate_of
 from .nomination import Combine, Nomination

@@ -21,7 +21,7 @@ from ...statements import (
     Prepare,
     ScpStatement,
 )
-from .pledges import NO_BALLOT, aborts
+from .predicates import NO_BALLOT, aborts
 
 NOMINATED_MAX = 4096
 """The most values that one nomination may name."""

@@ -10,7 +10,7 @@ from tclearn.crypto.digest import Digest
 
 from ...errors import InvariantError
 from ...statements import COUNTER_MAX, Ballot, BallotStatement, Confirm, Externalized, Prepare
-from .pledges import NO_BALLOT, aborts, covers, is_compatible
+from .predicates import NO_BALLOT, aborts, covers, is_compatible
 
 _STATEMENTS_MAX = 1024
 """The size of the cache of statements."""

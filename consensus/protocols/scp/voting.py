@@ -17,7 +17,13 @@ from typing import Generic, Protocol, TypeVar
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ...quorums.masks import SliceMask, greatest_quorum_mask, is_blocking, is_slice, names_each_once
+from ...quorums.bitsets import (
+    SliceMask,
+    greatest_quorum_mask,
+    is_blocking,
+    is_slice,
+    names_each_once,
+)
 from ...statements import Externalized, ScpStatement
 
 

@@ -18,15 +18,15 @@ from .clusters import ClosedForm, closed_form, common_form, flat, symmetric_clus
 from .deadline import Deadline, never
 from .engine import Engine, missing_solvers
 from .errors import SolverMissingError, UndecidedError
+from .fbas import Fbas, restricted
 from .graph import core, satisfiable
 from .grouped import Merged, merged
-from .health import befouled, dispensable_sets, intact, intertwined, is_dispensable
+from .intactness import befouled, dispensable_sets, intact, intertwined, is_dispensable
 from .intersection import disjoint_quorums
 from .minimum import Minimum
 from .quorums import all_quorums, minimal_quorums, minimum_quorum, top_tier
 from .splitting import minimal_splitting_sets, minimum_splitting_set
 from .symmetry import Choice, Family, Orbit
-from .trust import Fbas, restricted
 
 __all__ = [
     "Choice",
@@ -49,6 +49,7 @@ __all__ = [
     "disjoint_quorums",
     "dispensable_sets",
     "engine",
+    "fbas",
     "flat",
     "intact",
     "intersection",
@@ -67,6 +68,5 @@ __all__ = [
     "satisfiable",
     "symmetric_clusters",
     "top_tier",
-    "trust",
     "two_level",
 ]

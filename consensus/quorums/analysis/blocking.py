@@ -14,12 +14,12 @@ from itertools import islice
 from . import sat
 from .deadline import Deadline, check, never
 from .engine import Engine, by_engine, solver_wanted
+from .fbas import ALWAYS, Fbas, TrustStructure, bits, closure, level_of, weight
 from .graph import core
 from .hitting import minimum_blocking_by_sat
 from .minimum import Minimum, least
 from .quorums import Classes, shrunk
 from .symmetry import Family, collected, prefix, thresholds_of
-from .trust import ALWAYS, Fbas, TrustStructure, bits, closure, level_of, weight
 
 _WORK_MAX = 400_000
 """The most levels of quorum sets examined to find any blocking set, about half a second."""

@@ -4,7 +4,7 @@ If every node appears once in a quorum set, the cheapest entries at every level 
 slice. If a node appears twice, entries overlap and no bound is claimed.
 """
 
-from .trust import Level, TrustStructure, named, satisfied
+from .fbas import Level, TrustStructure, named, satisfied
 
 
 def each_once(level: Level) -> bool:

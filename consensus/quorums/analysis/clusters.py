@@ -12,7 +12,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..sets import QuorumSet, nodes_of
 from .bounds import each_once
-from .trust import Fbas, Level, bits, closure, named, simple
+from .fbas import Fbas, Level, bits, closure, named, simple
 
 
 @dataclass(frozen=True, slots=True)

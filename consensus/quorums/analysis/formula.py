@@ -8,8 +8,8 @@ need no slice of their own. A class of n nodes has room for both quorums if p + 
 from dataclasses import dataclass
 from itertools import pairwise
 
+from .fbas import Level, TrustStructure, named
 from .symmetry import classes_of, prefix
-from .trust import Level, TrustStructure, named
 
 Clause = list[int]
 """Literals of which one must hold: a variable, or its negation as a negative number."""

@@ -7,7 +7,7 @@ quorums; so almost every analysis is about one component, the *core*.
 
 from collections.abc import Mapping
 
-from .trust import Fbas, TrustStructure, bits, closure, named, restrict, restricted
+from .fbas import Fbas, TrustStructure, bits, closure, named, restrict, restricted
 
 
 def satisfiable(fbas: Fbas) -> Fbas:

@@ -13,10 +13,10 @@ from tclearn.crypto.keys.identity import NodeId
 
 from .deadline import Deadline, check, never
 from .errors import UndecidedError
+from .fbas import Fbas, Level, TrustStructure, bits, closure, simple
 from .graph import core
 from .splitting import contains_splitting
 from .symmetry import Choice, Family, Orbit
-from .trust import Fbas, Level, TrustStructure, bits, closure, simple
 
 
 @dataclass(frozen=True, slots=True)

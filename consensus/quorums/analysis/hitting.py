@@ -7,12 +7,12 @@ blocking set. Each iteration proves a lower bound.
 
 from .deadline import Deadline
 from .errors import UndecidedError
+from .fbas import Fbas, closure
 from .formula import Clauses
 from .minimum import Minimum
 from .quorums import Classes, shrunk
 from .sat import Sat
 from .symmetry import prefix
-from .trust import Fbas, closure
 
 
 def minimum_blocking_by_sat(fbas: Fbas, some: int, deadline: Deadline) -> Minimum:

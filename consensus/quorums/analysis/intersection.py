@@ -11,12 +11,12 @@ from . import sat
 from .bounds import plain_demands, still_needed
 from .deadline import Deadline, check, never
 from .engine import Engine, by_engine, solver_wanted
+from .fbas import Fbas, TrustStructure, closure, restrict
 from .formula import split_formula, value
 from .graph import core, quorum_components
 from .quorums import Classes, decisions, next_class, shrunk
 from .sat import Sat
 from .symmetry import prefix
-from .trust import Fbas, TrustStructure, closure, restrict
 
 Pair = tuple[int, int]
 """Two disjoint quorums, as masks."""

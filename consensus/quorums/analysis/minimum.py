@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from tclearn.crypto.keys.identity import NodeId
 
 from .errors import UndecidedError
-from .trust import Fbas, bits
+from .fbas import Fbas, bits
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,10 +13,10 @@ from tclearn.crypto.keys.identity import NodeId
 from .bounds import plain_demands, still_needed
 from .deadline import Deadline, check, never
 from .errors import UndecidedError
+from .fbas import Fbas, Level, TrustStructure, closure, named, restrict, satisfied
 from .graph import quorum_components
 from .minimum import NONE, Minimum, least
 from .symmetry import Family, Orbit, classes_of, collected, prefix, useful_counts
-from .trust import Fbas, Level, TrustStructure, closure, named, restrict, satisfied
 
 
 @dataclass(frozen=True, slots=True)

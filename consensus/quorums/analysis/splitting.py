@@ -18,12 +18,12 @@ from . import cp, sat
 from .deadline import Deadline, after, check, never
 from .engine import Engine, by_engine, installed, solver_wanted
 from .errors import UndecidedError
+from .fbas import Fbas, TrustStructure, bits, delete, named, weight
 from .intersection import disjoint_masks
 from .minimum import Minimum, least
 from .quorums import Classes
 from .splitting_by_solver import minimum_splitting_by_cp, minimum_splitting_by_sat, splitting_by_sat
 from .symmetry import Family, classes_of, collected, prefix, thresholds_of
-from .trust import Fbas, TrustStructure, bits, delete, named, weight
 
 _PATIENCE = 40
 """Steps before a solver is used; each step is one search for disjoint quorums."""

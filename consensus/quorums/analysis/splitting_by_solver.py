@@ -11,11 +11,11 @@ from . import cp
 from .deadline import Deadline
 from .engine import installed
 from .errors import UndecidedError
+from .fbas import Fbas, TrustStructure
 from .formula import Split, split_formula, value
 from .minimum import NONE, Minimum
 from .sat import Sat
 from .symmetry import prefix
-from .trust import Fbas, TrustStructure
 
 _LIARS_MANY = 4
 """If this many Byzantine nodes are not enough, CP-SAT looks for an upper bound."""

@@ -16,7 +16,7 @@ from math import comb, prod
 from tclearn.crypto.keys.identity import NodeId
 
 from .errors import UndecidedError
-from .trust import ALWAYS, Fbas, Level, TrustStructure, bits, level_of
+from .fbas import ALWAYS, Fbas, Level, TrustStructure, bits, level_of
 
 
 @dataclass(frozen=True, slots=True)

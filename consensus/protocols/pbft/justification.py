@@ -1,0 +1,59 @@
+"""The statements that justify a view change or a new view, and are sent along with it.
+
+Source: Castro and Liskov, ACM TOCS 20(4), 2002, section 4.4: the sets P and V.
+"""
+
+from collections.abc import Callable, Mapping
+
+from tclearn.crypto.keys.identity import NodeId
+
+from ...messages import Broadcast, Output
+from ...quorums.bitsets import Trust
+from ...statements import PbftStatement, ViewChange, ViewCommit
+from .log import Log
+from .rules import Prepared, claim_of
+
+Shown = tuple[tuple[NodeId, PbftStatement], ...]
+"""Statements of others."""
+
+
+def counted_changes(
+    log: Log, view: int, is_proven: Callable[[Prepared], bool]
+) -> dict[NodeId, tuple[ViewChange, ...]]:
+    """The view changes to a view whose claims the received statements prove."""
+    changes = log.changes.get(view, {})
+    claims = {claim_of(change) for faces in changes.values() for change in faces}
+    proven = {claim for claim in claims if claim is None or is_proven(claim)}
+    counted = {
+        node: tuple(change for change in faces if claim_of(change) in proven)
+        for node, faces in changes.items()
+    }
+    return {node: faces for node, faces in counted.items() if faces}
+
+
+def proof_of(log: Log, trust: Trust, node: NodeId, key: Prepared | None) -> Shown:
+    """Others' statements that prove that a value was prepared."""
+    if key is None:
+        return ()
+    voters = log.prepares.voters.get(key, 0) & ~trust.bits[node]
+    return tuple((other, log.vouched(other, key)) for other in trust.names(voters))
+
+
+def grounds_of(log: Log, trust: Trust, node: NodeId, changes: Mapping[NodeId, ViewChange]) -> Shown:
+    """The statements of others that a new view rests on: each proof, then the view changes."""
+    claims = {claim for change in changes.values() if (claim := claim_of(change))}
+    proofs = [each for claim in sorted(claims) for each in proof_of(log, trust, node, claim)]
+    return (*proofs, *(item for item in sorted(changes.items()) if item[0] != node))
+
+
+def shown_decision(log: Log, trust: Trust, node: NodeId, view: int) -> tuple[Output, ...]:
+    """Send the decision to a node that asks for another view, once per view."""
+    # The paper's stragglers fetch a stable checkpoint; with one slot the commits are that.
+    if log.decided is None or view <= log.helped:
+        return ()
+    voters, own = log.commits.voters[log.decided], trust.bits[node]
+    if not voters & own:
+        return ()
+    log.helped = view
+    commit = ViewCommit(log.slot, *log.decided)
+    return (Broadcast(commit, tuple((other, commit) for other in trust.names(voters & ~own))),)

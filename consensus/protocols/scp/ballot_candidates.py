@@ -1,0 +1,60 @@
+"""The ballots and counters to try, derived from the received statements.
+
+Other ballots cannot change the result, so a node need not try them.
+"""
+
+from collections.abc import Callable, Sequence
+
+from tclearn.crypto.digest import Digest
+
+from ...statements import Ballot, BallotStatement
+from .predicates import Pledge
+from .voting import Group, Tally
+
+BallotTally = Tally[BallotStatement, Pledge]
+BallotGroup = Group[BallotStatement, Pledge]
+
+
+def candidates_of(
+    tally: BallotTally, tops: Sequence[Ballot], useful: Callable[[Ballot], bool]
+) -> Sequence[Ballot]:
+    """The useful ballots that ``tops`` may let this node prepare, highest first.
+
+    No ballot below a useless top is useful.
+    """
+    found: dict[tuple[int, Digest], Ballot] = {}  # hashed and sorted faster than ballots
+    for top in tops:
+        if useful(top):
+            for group in tally.groups.values():
+                for each in group.meaning.candidates(top):
+                    found[each.counter, each.value] = each
+    if len(found) < 2:
+        return [each for each in found.values() if useful(each)]
+    return [found[key] for key in sorted(found, reverse=True) if useful(found[key])]
+
+
+def boundaries_of(tally: BallotTally, value: Digest) -> Sequence[int]:
+    """The counters at which the set of nodes behind the commit of a value may change."""
+    found: set[int] = set()
+    for group in tally.groups.values():
+        if group.meaning.value == value:
+            found.update(group.meaning.boundaries)
+    return sorted(found, reverse=True)
+
+
+def highest_interval(
+    boundaries: Sequence[int], holds: Callable[[int, int], bool]
+) -> tuple[int, int] | None:
+    """The highest maximal range of counters for which ``holds`` is true.
+
+    `boundaries` are sorted highest first. If ``holds`` is true of a range, it must be true of every
+    part of it.
+    """
+    found: tuple[int, int] | None = None
+    for counter in boundaries:
+        high = found[1] if found else counter
+        if holds(counter, high):
+            found = (counter, high)
+        elif found:
+            break
+    return found

@@ -1,0 +1,148 @@
+"""Intact, befouled and intertwined nodes, and dispensable sets, for given faulty nodes.
+
+After Mazières, The Stellar Consensus Protocol (2015), sections 4 and 5. A set is *dispensable* (a
+DSet) when the network enjoys quorum intersection despite it and has a quorum without it. A node is
+*intact* when some dispensable set contains every faulty node but not this one, else *befouled*.
+"""
+
+from collections.abc import Iterable, Iterator
+
+from tclearn.crypto.keys.identity import NodeId
+
+from .deadline import Deadline, check, never
+from .fbas import Fbas, TrustStructure, closure, delete, named, satisfied
+from .intersection import disjoint_masks
+from .quorums import all_quorums
+
+
+def intact(fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never) -> frozenset[NodeId]:
+    """The nodes that stay safe and live, whatever the faulty nodes do.
+
+    Raises:
+        QuorumSetError: A faulty node is not in the network.
+        UndecidedError: The deadline expired.
+    """
+    well = 0
+    for each in _sound(fbas.trust, fbas.mask(faulty), deadline):
+        well |= each
+    return fbas.names(well)
+
+
+def befouled(fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never) -> frozenset[NodeId]:
+    """The nodes that are not intact: the faulty ones, and those that depend on them.
+
+    Raises:
+        QuorumSetError: A faulty node is not in the network.
+        UndecidedError: The deadline expired.
+    """
+    return fbas.members - intact(fbas, faulty, deadline)
+
+
+def is_dispensable(fbas: Fbas, nodes: Iterable[NodeId], deadline: Deadline = never) -> bool:
+    """Whether a set is a DSet: quorum intersection and quorum availability despite it.
+
+    Raises:
+        QuorumSetError: One of them is not in the network.
+        UndecidedError: The deadline expired.
+    """
+    trust = fbas.trust
+    gone = fbas.mask(nodes)
+    rest = trust.members & ~gone
+    return (
+        closure(trust, rest) == rest and disjoint_masks(delete(trust, gone, gone), deadline) is None
+    )
+
+
+def dispensable_sets(fbas: Fbas, deadline: Deadline = never) -> Iterator[frozenset[NodeId]]:
+    """Every DSet: the complements of some quorums, and the set of all nodes.
+
+    Raises:
+        UndecidedError: The deadline expired.
+    """
+    yield fbas.members
+    quorums = all_quorums(fbas, deadline)
+    for quorum in quorums:
+        nodes = fbas.members - quorum
+        if is_dispensable(fbas, nodes, deadline):
+            yield nodes
+    if not quorums.complete:
+        check(lambda: True)
+
+
+def intertwined(
+    fbas: Fbas,
+    first: NodeId,
+    second: NodeId,
+    faulty: Iterable[NodeId] = (),
+    deadline: Deadline = never,
+) -> bool:
+    """Whether every quorum of one and every quorum of the other share a node that is not faulty.
+
+    Two nodes that are not intertwined can be made to disagree by the faulty ones.
+
+    Raises:
+        QuorumSetError: One of the nodes is not in the network.
+        UndecidedError: The deadline expired.
+    """
+    liars = fbas.mask(faulty)
+    mine, other = fbas.mask([first]), fbas.mask([second])
+    if mine == other:
+        return True
+    trust = delete(fbas.trust, liars, liars)
+    return _apart(trust, mine, other, deadline) is None
+
+
+def _sound(trust: TrustStructure, faulty: int, deadline: Deadline) -> Iterator[int]:
+    """The greatest quorums of well-behaved nodes that stay safe if all others are Byzantine.
+
+    If such a pool has two disjoint quorums when all other nodes are Byzantine, no sound quorum
+    meets both: its intersections with them would also be two disjoint quorums.
+    """
+    pools = [closure(trust, trust.members & ~faulty)]
+    seen: set[int] = set()
+    while pools:
+        check(deadline)
+        pool = pools.pop()
+        if not pool or pool in seen:
+            continue
+        seen.add(pool)
+        liars = trust.members & ~pool
+        pair = disjoint_masks(delete(trust, liars, liars), deadline)
+        if pair is None:
+            yield pool
+        else:
+            pools.extend(closure(trust, pool & ~each) for each in pair)
+
+
+def _apart(
+    trust: TrustStructure, mine: int, other: int, deadline: Deadline
+) -> tuple[int, int] | None:
+    """Two disjoint quorums, one with each of two nodes, or None."""
+    stack = [(mine, trust.members & ~other)]
+    while stack:
+        check(deadline)
+        chosen, open_ = stack.pop()
+        open_ = closure(trust, open_)
+        if chosen & ~open_:
+            continue
+        rest = closure(trust, trust.members & ~chosen)
+        if not rest & other:
+            continue
+        if closure(trust, chosen) == chosen:
+            return chosen, rest
+        undecided = open_ & ~chosen
+        if undecided:
+            bit = _wanted_bit(trust, chosen, undecided)
+            stack.append((chosen, open_ & ~bit))
+            stack.append((chosen | bit, open_))
+    return None
+
+
+def _wanted_bit(trust: TrustStructure, chosen: int, undecided: int) -> int:
+    """An undecided node that an unsatisfied node names."""
+    for level, owners in trust.demands:
+        if owners & chosen and not satisfied(level, chosen):
+            wanted = named(level) & undecided
+            if wanted:
+                return wanted & -wanted
+    return undecided & -undecided

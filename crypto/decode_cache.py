@@ -1,0 +1,49 @@
+"""A cache of decoded array items, for many encodings that contain the same ones.
+
+Replicas of a ledger contain different subsets of the same signed entries. No encoding is a prefix
+of another, so data that continue with all bytes of a known item contain exactly that item.
+"""
+
+from typing import Any, Final, NamedTuple
+
+from .identity_cache import SEAL_ENTRIES_MAX
+
+ITEM_SIZES: Final = range(64, 8192)
+"""Bytes of the items that are kept. An item is looked up by its first 64."""
+ITEM_CONTAINERS_MAX: Final = 8
+"""Arrays and maps in an item that is kept; each takes far more memory than bytes."""
+
+
+class KnownItem(NamedTuple):
+    """An item of an array, and what decoding it counts towards the limits of an encoding."""
+
+    encoding: bytes
+    """All its bytes."""
+    value: Any
+    """Their decoded value. Readers share it, and must not change it."""
+    depth: int
+    """The arrays and maps around it."""
+    container_count: int
+    """The arrays and maps in it, itself included."""
+
+
+class KnownItems:
+    """The items that `crypto.encoding.decode` has read last."""
+
+    def __init__(self) -> None:
+        self._items: dict[bytes, KnownItem] = {}
+
+    def find(self, data: bytes, at: int, depth: int) -> KnownItem | None:
+        """The item that begins at an offset, if it was read at this depth before."""
+        item = self._items.get(data[at : at + ITEM_SIZES.start])
+        if item is not None and item.depth == depth and data.startswith(item.encoding, at):
+            return item
+        return None
+
+    def keep(self, item: KnownItem) -> None:
+        """Remember an item of one of `ITEM_SIZES`, unless it has too many containers."""
+        if item.container_count > ITEM_CONTAINERS_MAX:
+            return
+        if len(self._items) >= SEAL_ENTRIES_MAX:
+            self._items.clear()
+        self._items[item.encoding[: ITEM_SIZES.start]] = item

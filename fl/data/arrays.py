@@ -1,0 +1,322 @@
+"""Reading `.npz` files of arrays, images above all: sizes from headers first, and never a pickle.
+
+Two forms are known: `features` and `labels`, and that of MedMNIST, `train_images`, `train_labels`
+and the same of `val` and `test`, which keeps its sets: `val` is G, and `test` is seen by no
+hospital. Yang et al., "MedMNIST v2", Scientific Data 2023. Beside the labels there may be `sites`
+and `patients`; or each site has a file of its own. Pixels stay bytes.
+"""
+
+import io
+import math
+import zipfile
+import zlib
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final, Literal, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from ..errors import DataError
+from ..readers.missing_values import CLASSES_TOO, is_usual
+from ..readers.names import Names, indexed, renamed
+from ..text import folded, formed, listed
+from .dataset import FOR_G, FOR_T, FREE, Dataset, Labels
+
+SIZE_BYTES_MAX = 4 * 2**30
+"""Of all members, unpacked."""
+ROW_COUNT_MAX = 10_000_000
+ROW_COUNT_MIN = 20
+CLASS_COUNT_MAX = 256
+CHANNELS_MAX: Final = 4
+"""Colours of an image; a volume has more slices."""
+
+_Array = npt.NDArray[Any]
+_HEADERS = {
+    (1, 0): np.lib.format.read_array_header_1_0,
+    (2, 0): np.lib.format.read_array_header_2_0,
+}
+_SETS: Final[Mapping[str, tuple[str, int]]] = {
+    "features": ("", FREE),
+    "train_images": ("train_", FREE),
+    "val_images": ("val_", FOR_G),
+    "test_images": ("test_", FOR_T),
+}
+"""The arrays that hold rows, each with the prefix of its companion arrays and its set."""
+
+
+class _Part(NamedTuple):
+    """One set of one file."""
+
+    path: Path
+    name: str
+    """The array of the rows."""
+    values: _Array
+    """[n, d], channels before height and width."""
+    shape: tuple[int, ...]
+    """Of an image; empty where a row is none."""
+    labels: _Array
+    """[n], numbers or text."""
+    sites: _Array | None
+    patients: _Array | None
+    reserved: int
+    """The set for which the file reserves them."""
+
+    @property
+    def pixel_max(self) -> int:
+        """The divisor of its values."""
+        return 255 if self.values.dtype == np.uint8 and self.name != "features" else 1
+
+
+def read_npz(
+    files: Mapping[str, Path], name: str, merge: Mapping[str, Sequence[str]] | None = None
+) -> Dataset:
+    """Read an `.npz` file, or one of each site.
+
+    Args:
+        files: By site; of a single file the key says nothing.
+        name: The name of the data set.
+        merge: Sites that are one, by the name that they get.
+
+    Raises:
+        DataError: One sentence with the file, the member and the remedy.
+    """
+    parts: list[_Part] = []
+    places: list[_Array] = []
+    remarks = []
+    for site, path in files.items():
+        arrays = read_arrays(path)
+        found = _parts(path, arrays)
+        if arrays:
+            remarks.append(
+                f"{path.name}: the arrays {listed(sorted(arrays))} are not used; sites and "
+                f"patients come from arrays named like the labels ('sites', 'train_patients')"
+            )
+        parts += found
+        if len(files) > 1:
+            places += [np.full(len(part.labels), site) for part in found]
+        elif _in_all(found, "sites"):
+            places += [part.sites for part in found if part.sites is not None]
+    return replace(_joined(name, parts, places, merge or {}), remarks=tuple(remarks))
+
+
+def _in_all(parts: Sequence[_Part], what: Literal["sites", "patients"]) -> bool:
+    """Whether the sets have an optional array.
+
+    Raises:
+        DataError: Only some have it.
+    """
+    lacking = [part for part in parts if getattr(part, what) is None]
+    if 0 < len(lacking) < len(parts):
+        where = f"{lacking[0].path}: {lacking[0].name}"
+        raise DataError(f"{where} has no array of {what}, but other sets have one; add it")
+    return not lacking
+
+
+def read_arrays(path: Path) -> dict[str, _Array]:
+    """Return the arrays of an `.npz` file by name.
+
+    Raises:
+        DataError: It cannot be read, or one of them is damaged or holds Python objects.
+    """
+    try:
+        with zipfile.ZipFile(path) as archive:
+            return _members(path, archive)
+    except zipfile.BadZipFile as error:
+        raise DataError(f"{path}: not an .npz file ({error}); save it with numpy.savez") from None
+    except OSError as error:
+        reason = (error.strerror or str(error)).lower()
+        raise DataError(f"{path}: cannot be read ({reason}); name a readable data file") from None
+
+
+def _members(path: Path, archive: zipfile.ZipFile) -> dict[str, _Array]:
+    """Read every array, after a look at all headers."""
+    members = [each for each in archive.infolist() if each.filename.endswith(".npy")]
+    size_bytes = sum(each.file_size for each in members)
+    if size_bytes > SIZE_BYTES_MAX:
+        raise DataError(
+            f"{path}: {size_bytes} bytes unpacked, over the limit of {SIZE_BYTES_MAX}; use fewer "
+            "rows"
+        )
+    found = {}
+    for member in members:
+        name = member.filename.removesuffix(".npy")
+        try:
+            with archive.open(member) as file:
+                found[name] = _array(file.read(member.file_size))
+        except (zipfile.BadZipFile, zlib.error, EOFError) as error:
+            reason = "bad CRC" if "CRC" in str(error) else str(error).lower()
+            raise DataError(
+                f"{path}: member {name!r} is damaged ({reason}); fetch the file again"
+            ) from None
+        except DataError as error:
+            raise DataError(f"{path}: member {name!r} {error}") from None
+    return found
+
+
+def _array(data: bytes) -> _Array:
+    """Return the array in a member; as many bytes as its header states, and no Python objects.
+
+    Raises:
+        DataError: It holds something else; the message is to follow the member's name.
+    """
+    file = io.BytesIO(data)
+    try:
+        read = _HEADERS[np.lib.format.read_magic(file)]
+        shape, by_column, kind = read(file)
+    except (KeyError, ValueError):
+        raise DataError("is not an array; save it again") from None
+    if kind.hasobject:
+        raise DataError("contains Python objects, which are never loaded; save it as numbers")
+    if math.prod(shape) * kind.itemsize != len(data) - file.tell():
+        raise DataError("does not have the length stated in its header; fetch the file again")
+    flat = np.frombuffer(data, kind, offset=file.tell())
+    return flat.reshape(shape, order="F" if by_column else "C")
+
+
+def _parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
+    """Take the sets of a file out of its arrays; unused arrays remain."""
+    with_labels = {
+        rows: about
+        for rows, about in _SETS.items()
+        if rows in arrays and f"{about[0]}labels" in arrays
+    }
+    if "features" in with_labels:
+        with_labels = {"features": with_labels["features"]}
+    if not with_labels or next(iter(with_labels.values()))[1] != FREE:
+        raise DataError(
+            f"{path}: expected features and labels, or train_images and train_labels; found "
+            f"{', '.join(sorted(arrays)) or 'nothing'}"
+        )
+    parts = []
+    for name, (start, reserved) in with_labels.items():
+        values, shape = _rows(path, name, arrays.pop(name))
+        beside = {
+            each: _column(path, f"{start}{each}", arrays.pop(f"{start}{each}"), len(values))
+            for each in ("labels", "sites", "patients")
+            if f"{start}{each}" in arrays
+        }
+        sites, patients = beside.get("sites"), beside.get("patients")
+        parts.append(_Part(path, name, values, shape, beside["labels"], sites, patients, reserved))
+    return parts
+
+
+def _column(path: Path, name: str, values: _Array, count: int) -> _Array:
+    """Return one value for each row."""
+    if values.ndim == 2 and values.shape[1] == 1:  # as MedMNIST has them
+        values = values[:, 0]
+    if values.ndim != 1 or len(values) != count:
+        raise DataError(
+            f"{path}: {name} has the shape {list(values.shape)} for {count} rows; give one value "
+            "for each row"
+        )
+    if values.dtype.kind == "f" and (np.isfinite(values) & (values == np.floor(values))).all():
+        values = values.astype(np.int64)
+    if values.dtype.kind == "S":
+        values = np.char.decode(values, "utf-8", "replace")
+    if values.dtype.kind not in "iubU":
+        raise DataError(f"{path}: {name} are {values.dtype}; save them as integers or text")
+    return values.astype(np.int64) if values.dtype.kind == "b" else values
+
+
+def _rows(path: Path, name: str, values: _Array) -> tuple[_Array, tuple[int, ...]]:
+    """Return rows with channels before height and width, and the shape if they are images."""
+    if values.dtype.kind not in "iubf" or values.ndim < 2:
+        raise DataError(f"{path}: {name} are not rows of numbers; save them as an array")
+    shape: tuple[int, ...] = ()
+    if values.ndim == 3:
+        shape = (1, *values.shape[1:])
+    elif values.ndim > 3:
+        first, last = values.shape[1] <= CHANNELS_MAX, values.shape[-1] <= CHANNELS_MAX
+        if values.ndim > 4 or not (first or last):
+            raise DataError(
+                f"{path}: {name} have the shape {list(values.shape)}: volumes are not read; give "
+                f"slices, or save each volume as one row of numbers"
+            )
+        if last and not (first and name == "features"):
+            values = np.moveaxis(values, -1, 1)
+        shape = values.shape[1:]
+    return values.reshape(len(values), math.prod(values.shape[1:])), shape
+
+
+def _joined(
+    name: str, parts: list[_Part], places: list[_Array], merge: Mapping[str, Sequence[str]]
+) -> Dataset:
+    """Put all sets one after the other, each row with the set that it is kept for."""
+    path, first = parts[0].path, parts[0]
+    for part in parts:
+        if part.values.shape[1:] != first.values.shape[1:] or part.shape != first.shape:
+            raise DataError(
+                f"{part.path}: the images of its sets have different sizes; resize them"
+            )
+        if part.pixel_max != first.pixel_max:
+            raise DataError(f"{part.path}: {part.name} are bytes in some sets and not in others")
+        if part.values.dtype.kind == "f" and not np.isfinite(part.values).all():
+            raise DataError(
+                f"{part.path}: some {part.name} are not finite; only tables can have missing values"
+            )
+    count = sum(len(part.labels) for part in parts)
+    if not ROW_COUNT_MIN <= count <= ROW_COUNT_MAX:
+        raise DataError(f"{path}: {count} rows; give {ROW_COUNT_MIN} to {ROW_COUNT_MAX}")
+    classes = indexed(f"{path}, labels", _names(path, "labels", [each.labels for each in parts]))
+    if not 2 <= len(classes.texts) <= CLASS_COUNT_MAX:
+        raise DataError(f"{path}: {len(classes.texts)} classes; give 2 to {CLASS_COUNT_MAX}")
+    sites = None
+    if places:
+        merged = {old: new for new, olds in merge.items() for old in olds}
+        sites = indexed("the sites", renamed(_names(path, "sites", places), merged))
+    reserved = np.repeat(
+        np.array([part.reserved for part in parts], np.int8), [len(part.labels) for part in parts]
+    )
+    values = [part.values for part in parts]
+    return Dataset(
+        name,
+        values[0] if len(values) == 1 else np.concatenate(values),
+        classes.codes,
+        tuple(f"x{column}" for column in range(first.values.shape[1])),
+        classes.texts,
+        sites=None if sites is None else sites.codes,
+        site_names=() if sites is None else sites.texts,
+        patients=_patients(parts, None if sites is None else sites.codes),
+        reserved=reserved if reserved.any() else None,
+        image_shape=first.shape,
+        pixel_max=first.pixel_max,
+    )
+
+
+def _names(path: Path, what: str, values: Sequence[_Array]) -> Names:
+    """Return the names in arrays of numbers or text.
+
+    Raises:
+        DataError: One is missing.
+    """
+    words, codes = np.unique(
+        np.concatenate([each.astype(np.str_) for each in values]), return_inverse=True
+    )
+    texts = tuple(map(formed, words.tolist()))
+    for text in texts:
+        if is_usual(text) and folded(text) not in CLASSES_TOO:
+            raise DataError(f"{path}: some {what} are missing ({text!r}); leave such rows out")
+    return renamed(Names(codes.astype(np.int64), texts, ()), {})
+
+
+def _patients(parts: Sequence[_Part], sites: Labels | None) -> Labels | None:
+    """Return whose row each is; every file counts its patients by itself."""
+    if not _in_all(parts, "patients"):
+        return None
+    found, count = [], 0
+    for path in dict.fromkeys(part.path for part in parts):
+        there = [part.patients for part in parts if part.path == path and part.patients is not None]
+        codes = _names(path, "patients", there).codes
+        found.append(codes + count)
+        count += int(codes.max()) + 1
+    whose = np.concatenate(found)
+    if sites is not None:
+        _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
+        for row in np.flatnonzero(sites != sites[first[of_rows]])[:1].tolist():
+            raise DataError(
+                f"{parts[0].path}: the patient of row {row + 1} is at another site in row "
+                f"{first[of_rows[row]] + 1}; assign each patient to one site"
+            )
+    return whose

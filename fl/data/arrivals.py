@@ -1,0 +1,72 @@
+"""Assigns the rows of a divided data set to blocks, by date or at a rate, and adds drift."""
+
+from typing import Final
+
+import numpy as np
+
+from .dataset import Features, Labels, Measurements, Rows
+from .patient_groups import PatientGroups
+from .splits import Division, HospitalRows
+
+DAYS_PER_YEAR: Final = 365.25
+
+
+def blocks_by_date(days: Measurements, first: float, blocks_per_year: int) -> Labels:
+    """The block of each row, int64[n]. The oldest fraction `first` of the rows is block 0."""
+    start = np.quantile(days, first, method="inverted_cdf")
+    periods = np.ceil((days - start) * blocks_per_year / DAYS_PER_YEAR)
+    return np.asarray(np.maximum(periods, 0), np.int64)
+
+
+def blocks_by_rate(
+    patients: PatientGroups,
+    division: Division,
+    fractions: tuple[float, float],
+    shift: float,
+    generator: np.random.Generator,
+) -> Labels:
+    """The block of each row, int64[n]. All rows of a patient arrive together.
+
+    Args:
+        patients: The patient of each row.
+        division: The sets, which all grow at the same rate.
+        fractions: The fraction of a set's patients in block 0, and in each later block.
+        shift: Population drift, from 0 to 1: the fraction of the patients who arrive in the order
+            of their classes. The others arrive in random order.
+        generator: The only randomness.
+    """
+    (first, later), count = fractions, len(patients.labels)
+    times = generator.random(count)
+    by_class = np.argsort(np.argsort(patients.labels + times)) / count
+    times = np.where(generator.random(count) < shift, by_class, times)
+    blocks = np.zeros(count, np.int64)
+    for _, rows in division.sets():
+        members = np.unique(patients.of_rows[rows])
+        queue = np.arange(len(members)) / max(1, len(members))
+        numbers = np.maximum(np.floor((queue - first) / later) + 1, 0)
+        blocks[members[np.argsort(times[members])]] = numbers
+    return blocks[patients.of_rows]
+
+
+def first_block(division: Division, blocks: Labels) -> Division:
+    """The part of a division that is there from the start."""
+
+    def early(rows: Rows) -> Rows:
+        return rows[np.flatnonzero(blocks[rows] == 0)]
+
+    hospitals = tuple(HospitalRows(*map(early, each)) for each in division.hospitals)
+    public = division.global_rows, division.test_rows, division.root_rows
+    in_global, in_test, in_root = map(early, public)
+    return Division(in_global, in_test, in_root, hospitals)
+
+
+def drifted(features: Features, amounts: Measurements, direction: Measurements) -> Features:
+    """Features float32[n, d] as a drifting scanner measures them.
+
+    Args:
+        features: Without drift.
+        amounts: How far the scanner has drifted at each row, float64[n].
+        direction: The change of each feature's gain and offset per unit of drift, float64[2, d].
+    """
+    gain, offset = direction
+    return np.asarray(features + amounts[:, None] * (gain * features + offset), np.float32)

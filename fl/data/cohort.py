@@ -1,0 +1,98 @@
+"""A data set divided over hospitals and ready to learn from."""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from .dataset import Dataset, Rows, Samples
+from .partition import Partition
+from .preprocessing import BY_G, Fitted, Preparation, fitted
+from .splits import Division, Fractions, divide
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Share:
+    """The private data of one hospital."""
+
+    train: Samples
+    """The samples it learns from."""
+    local: Samples
+    """L: the samples it judges candidates on, never trained on."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Cohort:
+    """A data set after its division, made ready by what is known of G."""
+
+    dataset: str
+    """The name of the data set."""
+    class_names: tuple[str, ...]
+    """One name per class index."""
+    feature_names: tuple[str, ...]
+    """One name per column of the features as they are learned from."""
+    global_set: Samples
+    """G: shared by all hospitals, and never trained on."""
+    shares: tuple[Share, ...]
+    """One per hospital."""
+    test_set: Samples
+    """T: what results are reported on; it enters no message, no ledger and no decision."""
+    root_set: Samples
+    """A few samples that every hospital may train on; usually none."""
+    image_shape: tuple[int, ...] = ()
+    """Channels, height and width of a sample that is an image; empty where it is none."""
+    expert_sets: tuple[Samples, ...] = ()
+    """By hospital, the patients on whom only its experts rate models; as a rule none."""
+
+
+def split(
+    dataset: Dataset,
+    hospital_count: int,
+    partition: Partition,
+    *,
+    global_ppm: int,
+    local_ppm: int,
+    seed: int,
+    test_ppm: int = 0,
+    preparation: Preparation = BY_G,
+) -> Cohort:
+    """Divide a data set over hospitals and make its features ready: `divide`, then `cohort_of`."""
+    fractions = Fractions(global_ppm, local_ppm, test_ppm)
+    division = divide(dataset, hospital_count, partition, fractions, seed)
+    return cohort_of(dataset, division, preparation)
+
+
+def fitted_on(dataset: Dataset, division: Division, preparation: Preparation = BY_G) -> Fitted:
+    """Return how the features of a divided data set are made ready.
+
+    Raises:
+        DataError: A column has no value where the preparation looks.
+    """
+    trains = [each.train for each in division.hospitals]
+    seen = [division.global_rows] if preparation.fit == "global" else trains
+    return fitted(dataset, seen, preparation)
+
+
+def cohort_of(dataset: Dataset, division: Division, preparation: Preparation = BY_G) -> Cohort:
+    """Make the features of a divided data set ready to learn from.
+
+    Raises:
+        DataError: A column has no value where the preparation looks.
+    """
+    ready = fitted_on(dataset, division, preparation)
+    missing = None if ready.columns is None else np.isnan(dataset.measurements).mean(axis=1)
+
+    def take(rows: Rows) -> Samples:
+        patients = None if dataset.patients is None else dataset.patients[rows]
+        gaps = None if missing is None else missing[rows]
+        return Samples(ready.features(rows), dataset.labels[rows], patients, gaps)
+
+    return Cohort(
+        dataset.name,
+        dataset.class_names,
+        ready.names,
+        take(division.global_rows),
+        tuple(Share(take(train), take(local)) for train, local in division.hospitals),
+        take(division.test_rows),
+        take(division.root_rows),
+        dataset.image_shape,
+    )

@@ -1,0 +1,266 @@
+"""Infers roles and types of the columns of a table, for a first scenario.
+
+Column names suggest outcome, site and patient. Each guess is tried with the reader that a run uses;
+a column that the reader refuses is dropped, with the reason.
+"""
+
+import re
+import unicodedata
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import cache, partial
+from typing import Final
+
+import numpy as np
+import pyarrow.compute as compute
+
+from ..errors import DataError
+from ..readers.cells import names_in
+from ..readers.dates import looks_like_date
+from ..readers.measurements import are_measurements, unit_of
+from ..readers.missing_values import is_usual, may_be_name
+from ..readers.numbers import sign_shown
+from ..readers.rules import Sign
+from ..readers.table import Column, Table, is_text, truths
+from ..text import folded
+from .columns import check_length, coded, dataset_of, numbers_in, with_values
+from .dataset import Dataset
+from .partition import SAMPLES_MIN
+from .roles import classes, patients, sites
+from .spec import TableSpec
+from .splits import Fractions, hospital_count
+
+CLASSES_MAX: Final = 10
+"""Classes of a column that is proposed to be learned."""
+CATEGORIES_MAX: Final = 50
+"""Categories of a column that is proposed to hold some; of more, it holds remarks or the like."""
+VALUES_MIN: Final = 30
+"""With fewer values, a mostly empty column may have none in G to impute from."""
+
+_YES: Final = frozenset({"1", "1.0", "yes", "y", "true", "ja", "oui", "positive", "pos"})
+_NO: Final = frozenset({"0", "0.0", "no", "n", "false", "nein", "non", "negative", "neg"})
+_IDENTIFYING: Final = ("id", "no", "nr", "nbr", "num", "number", "code", "name", "study", "record")
+"""Words that may accompany `site` or `patient`: `patient_no` is an id, `patient_age` is not."""
+_OUTCOMES: Final = (
+    *("outcome", "label", "class", "target", "diagnosis", "disease", "status", "event", "died"),
+    *("death", "dead", "mortality", "deceased", "survived", "ill", "sick", "malignant", "positive"),
+    *("readmitted", "relapse", "response", "group", "result", "y"),
+)
+_SITES: Final = (
+    *("site", "hospital", "clinic", "centre", "center", "institution", "institute", "facility"),
+    *("klinik", "standort", "hopital", "ziekenhuis"),
+)
+_PATIENTS: Final = (
+    "patient",
+    "subject",
+    "participant",
+    "person",
+    "mrn",
+    "pid",
+    "pat",
+    "case",
+    "id",
+)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class InferredTable:
+    """A proposed learning task for a table."""
+
+    spec: TableSpec
+    """The proposed roles of its columns."""
+    dataset: Dataset
+    """The data set that they give."""
+    hospital_count: int | None
+    """How many hospitals there are patients for; None where each site is one, 0 for none."""
+    remarks: tuple[str, ...]
+    """Why columns are left out, a sentence each."""
+
+
+def proposed(table: Table, name: str, given: TableSpec, fractions: Fractions) -> InferredTable:
+    """Propose what the columns of a table are.
+
+    Args:
+        table: The table.
+        name: The name of the data set.
+        given: The declarations so far; a label without a name is searched for.
+        fractions: How much of the data goes where.
+
+    Raises:
+        DataError: Nothing is left to learn from.
+    """
+    for column, what in given.named():
+        table.check(column, what)
+    check_length(table.path, len(table))
+    spec = replace(given, missing=tuple(dict.fromkeys((*given.missing, *_gaps_in(table)))))
+    remarks: list[str] = []
+    spec = _with_label(table, spec, remarks)
+    spec = _with_site_and_patient(table, spec, remarks)
+    sign, kept = cache(partial(sign_shown, table)), with_values(table, spec)
+    for column in table.names:
+        roles = (spec.label, spec.site, spec.patient, *spec.drop, *spec.categories, *table.index)
+        if column in roles or column in table.categories:
+            continue
+        spec, reason = _with_feature(kept, column, spec, sign)
+        if reason:
+            remarks.append(f"{column!r} is left out: {reason}")
+    dataset = dataset_of(name, {"": table}, spec)
+    hospitals = hospital_count(dataset, fractions) if spec.label else 0
+    return InferredTable(spec, dataset, hospitals, tuple(remarks))
+
+
+def _gaps_in(table: Table) -> Iterator[str]:
+    """Yield the markers of missing values in any column, except words that may be categories."""
+    for column in table.columns:
+        words = _words(column)
+        for text in words:
+            if is_usual(text) and not may_be_name(text, words):
+                yield text
+
+
+def _words(column: Column) -> list[str]:
+    """Return the texts of a column that are no numbers; the empty one for a missing value."""
+    if not is_text(column):
+        return [""] if truths(column.is_null(nan_is_null=True)).any() else []
+    others = column.filter(compute.invert(compute.match_substring_regex(column, r"^[+-]?[.,]?\d")))
+    found: list[str] = others.unique().to_pylist()
+    return found
+
+
+def _with_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+    """Find the outcome: by its name, or else the last column with few classes."""
+    if spec.label:
+        return _with_classes(table, spec)
+    roles = (spec.site, spec.patient, *_named(table, _SITES), *_named(table, _PATIENTS))
+    taken = {*roles, *table.index, *spec.drop}
+    candidates = [name for name in reversed(table.names) if name not in taken]
+    for name in sorted(candidates, key=lambda name: _rank(name, _OUTCOMES)):
+        if not 2 <= len(names_in(table.cells(name), spec.gaps(name)).texts) <= CLASSES_MAX:
+            continue
+        tried = _with_classes(table, replace(spec, label=name))
+        try:
+            classes([with_values(table, tried)], tried, None, ())
+        except DataError as error:
+            remarks.append(f"{name!r} cannot be the outcome: {_reason(table, error)}")
+            continue
+        if _rank(name, _OUTCOMES) == len(_OUTCOMES):
+            remarks.append(f"the outcome {name!r} is a guess; data.label chooses another")
+        return tried
+    return spec
+
+
+def _with_classes(table: Table, spec: TableSpec) -> TableSpec:
+    """Drop rows without an outcome, and group several spellings of yes and no."""
+    texts = sorted(names_in(table.cells(spec.label), spec.gaps(spec.label)).texts)
+    yes, no = (tuple(text for text in texts if folded(text) in words) for words in (_YES, _NO))
+    if not spec.positive and yes and no and len(yes) + len(no) == len(texts) > 2:
+        spec = replace(spec, positive=yes, negative=no)
+    return _complete(table, spec, spec.label)
+
+
+def _reason(table: Table, error: DataError) -> str:
+    return str(error).removeprefix(str(table.path)).lstrip(",: ")
+
+
+def _complete(table: Table, spec: TableSpec, name: str) -> TableSpec:
+    """Leave out the rows in which a column is missing, if there are any."""
+    missing = (names_in(table.cells(name), spec.gaps(name)).codes < 0).any()
+    if not missing or name in spec.drop_rows:
+        return spec
+    return replace(spec, drop_rows=(*spec.drop_rows, name))
+
+
+def _with_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+    """Find the columns of site and patient by their names."""
+    taken = (spec.label, spec.site, spec.patient, *spec.drop, *spec.categories)
+    for name in _named(table, _SITES, taken) if spec.site is None else (spec.site,):
+        tried = _complete(table, replace(spec, site=name), name)
+        with suppress(DataError):
+            _, names = sites({"": with_values(table, tried)}, tried)
+            if 1 < len(names) <= len(table) / SAMPLES_MIN:
+                spec = tried
+                break
+    for name in _named(table, _PATIENTS, taken) if spec.patient is None else ():
+        tried, kept = replace(spec, patient=name), with_values(table, spec)
+        try:
+            whose, _ = patients([kept], tried, *sites({"": kept}, tried))
+        except DataError as error:
+            remarks.append(f"{name!r} is left out: {_reason(table, error)}")
+            spec = replace(spec, drop=(*spec.drop, name))
+            continue
+        if whose is not None and len(np.unique(whose)) > CLASSES_MAX:
+            return tried
+    return spec
+
+
+def _named(table: Table, words: Sequence[str], taken: Sequence[str | None] = ()) -> list[str]:
+    """Return the columns that are named after one of some words, the likeliest first."""
+    found = [
+        name
+        for name in table.names
+        if name not in taken
+        and _rank(name, words) < len(words)
+        and _parts(name) <= {*words, *_IDENTIFYING}
+    ]
+    return sorted(found, key=lambda name: _rank(name, words))
+
+
+def _rank(name: str, words: Sequence[str]) -> int:
+    """Return the index of the first word that is part of a name, or the number of words."""
+    parts = _parts(name)
+    return next((rank for rank, word in enumerate(words) if word in parts), len(words))
+
+
+def _parts(name: str) -> set[str]:
+    """Split a name into lower-case words without accents."""
+    plain = unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode()
+    return set(re.findall(r"[a-z]+", re.sub(r"([a-z])([A-Z])", r"\1 \2", plain).lower()))
+
+
+def _with_feature(
+    table: Table, name: str, spec: TableSpec, sign: Callable[[], Sign | None]
+) -> tuple[TableSpec, str]:
+    """Find the type of a feature; if none fits, drop the column and return the reason."""
+    reason = ""
+    for tried in _readings(table, name, spec):
+        names: Sequence[str] = ()
+        try:
+            if name in tried.categories:
+                values, names = coded([table], name, tried)
+            else:
+                values = numbers_in([table], name, tried, [sign])
+        except DataError as error:
+            reason = _reason(table, error)
+            continue
+        present = int((~np.isnan(values)).sum())
+        if len(names) > min(CATEGORIES_MAX, len(table) / 2):
+            reason = f"{len(names)} different texts"
+        elif present < min(VALUES_MIN, len(table) / 2):
+            reason = f"{present} of {len(table)} rows have a value"
+        else:
+            return tried, ""
+        break
+    return replace(spec, drop=(*spec.drop, name)), reason
+
+
+def _readings(table: Table, name: str, spec: TableSpec) -> Iterator[TableSpec]:
+    """Yield the rules by which a feature might be read, the simplest first."""
+    yield spec
+    column, gaps = table.cells(name), spec.gaps(name)
+    if not is_text(column):
+        return
+    texts = [text for text in column.unique().to_pylist() if text not in gaps]
+    if are_measurements(texts):
+        if words := tuple(filter(is_usual, texts)):  # among numbers, "pending" is no category
+            declared = (*spec.missing_where.get(name, ()), *words)
+            spec = replace(spec, missing_where={**spec.missing_where, name: declared})
+        if any(text[:1] in "<>≤≥" for text in texts if text not in words):
+            spec = replace(spec, limits=(*spec.limits, name))
+        units = Counter(map(unit_of, texts))
+        if unit := max(units, key=units.__getitem__):
+            spec = replace(spec, units={name: unit, **spec.units})
+        yield spec
+    elif 2 * sum(map(looks_like_date, texts)) <= len(texts):
+        yield replace(spec, categories=(*spec.categories, name))

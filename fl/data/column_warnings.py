@@ -1,0 +1,199 @@
+"""Warnings about columns that can be read, but may mean something else.
+
+They do not change the data. Each says what to declare for the other meaning.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+import numpy as np
+
+from ..readers.missing_values import as_number, is_usual, may_be_name
+from ..text import alike
+from .dataset import Dataset, Labels, Measurements
+
+ROWS_MAX: Final = 20_000
+"""Rows by which it is judged whether a column tells the outcome."""
+CODES_MAX: Final = 10
+"""Whole numbers of which a column has so few may be codes."""
+NEARLY_ALL: Final = 0.995
+UNIT_FACTOR: Final = 5.0
+"""Between the medians of two sites, from which on they may measure in other units."""
+
+_ROW_COUNTER: Final = "counts the rows: drop it unless it measures something"
+_ID: Final = re.compile(r"(^|[^a-z])(id|ids|nr|no|number|mrn|code|index|key)([^a-z]|$)")
+_SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 8888, 9999, 99999})
+
+
+def of_numbers(
+    name: str, column: Measurements, labels: Labels, medians: Mapping[str, float | None]
+) -> Iterator[str]:
+    """Say what looks odd in numbers.
+
+    Args:
+        name: The column.
+        column: float64[n], NaN where a value is missing.
+        labels: The class of each row.
+        medians: The median of each site.
+    """
+    present = column[~np.isnan(column)]
+    values, counts = np.unique(present, return_counts=True)
+    if len(values) <= 1:
+        yield "has one value in all rows" if len(values) else "has no value: drop it"
+        return
+    whole = bool((values == np.floor(values)).all())
+    if whole and len(values) == len(present):
+        if _counts_rows(present):
+            yield _ROW_COUNTER
+        elif _ID.search(re.sub("(?<=[a-z])(?=[A-Z])", " ", name).lower()):
+            yield "is a different number in each row: an id? drop it"
+    elif whole and len(values) > len(present) / CODES_MAX and re.search(r"(?i)(\b|_)id$", name):
+        yield "looks like an id: name it under data.patient, or drop it"
+    elif whole and 2 < len(values) <= CODES_MAX and values[-1] < 100:
+        yield (
+            f"contains the numbers {', '.join(f'{value:g}' for value in values)} only: if they "
+            "are codes, list it under data.columns.categories"
+        )
+    for at in (0, -1):
+        if (value := _sentinel(values, counts, at)) is not None:
+            yield (
+                f"is {value:g} in {counts[at]} rows, far from all others: if that marks a missing "
+                f"value, set data.missing.where: {{{name}: {value:g}}}"
+            )
+    known = {site: median for site, median in medians.items() if median is not None and median > 0}
+    if len(known) > 1:
+        low, high = min(known, key=known.__getitem__), max(known, key=known.__getitem__)
+        if known[high] >= UNIT_FACTOR * known[low]:
+            yield (
+                f"has a median of {known[low]:g} at {low} and {known[high]:g} at {high}: "
+                f"another unit?"
+            )
+    yield from _tells(column, labels)
+
+
+def of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterator[str]:
+    """Say what looks odd in categories; a code below 0 is a missing one."""
+    yield from _spellings(names, "categories")
+    numbers = [name for name in names if as_number(name) is not None]
+    if len(numbers) > CODES_MAX and len(numbers) > len(names) / 2:
+        yield f"{len(numbers)} of its {len(names)} categories are numbers: is it a measurement?"
+    gaps = [name for name in names if is_usual(name) and not may_be_name(name, names)]
+    if gaps:
+        yield (
+            f"{_listed(gaps)} is a category: if it marks a missing value, add it to "
+            "data.missing.values"
+        )
+    rows = _sample(len(codes))
+    table = np.zeros((len(names) + 1, labels.max() + 1), dtype=np.int64)
+    np.add.at(table, (codes[rows], labels[rows]), 1)
+    told = table.max(axis=1).sum() / len(rows)
+    if told >= NEARLY_ALL > table.sum(axis=0).max() / len(rows) and len(names) <= len(rows) / 5:
+        yield _alone(told)
+
+
+def of_classes(counts: Mapping[str, int]) -> Iterator[str]:
+    """Remark on classes that may be a code for an unknown outcome, or a typing error."""
+    for name, count in counts.items():
+        number = as_number(name)
+        if len(counts) > 2 and number in _SENTINELS and str(number - 1) not in counts:
+            yield f"{name!r} is a class: if it means unknown, add it to data.missing.where"
+        elif count == 1:
+            yield f"the class {name!r} has one row: a typing error, or a row of totals?"
+
+
+def of_site_names(names: Sequence[str]) -> Iterator[str]:
+    """Remark on sites that may be one."""
+    return _spellings(names, "sites")
+
+
+def warnings_of(dataset: Dataset) -> Iterator[str]:
+    """Yield what a run must not hide: skipped parts of files, and names that may be misread."""
+    yield from dataset.remarks
+    yield from of_site_names(dataset.site_names)
+    counts = np.bincount(dataset.labels, minlength=len(dataset.class_names)).tolist()
+    yield from of_classes(dict(zip(dataset.class_names, counts, strict=True)))
+    for index, names in dataset.categories.items():
+        for remark in _spellings(names, "categories"):
+            yield f"{dataset.feature_names[index]}: {remark}"
+    for index, name in enumerate(dataset.feature_names):
+        if index in dataset.rules and _counts_rows(dataset.measurements[:ROWS_MAX, index]):
+            yield f"{name}: {_ROW_COUNTER}"
+
+
+def _counts_rows(column: Measurements) -> bool:
+    """Whether a column rises or falls in every row by a whole number."""
+    steps = np.diff(column)
+    is_monotonic = (steps > 0).all() or (steps < 0).all()
+    return len(steps) > 1 and bool(is_monotonic and (steps % 1 == 0).all())
+
+
+def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
+    for group in alike(names):
+        yield f"{_listed(group)} differ in spelling only, and are {len(group)} {what}"
+
+
+def of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
+    """Say which site uses none of the categories of the others."""
+    for site, own in names.items():
+        others = {name for other, each in names.items() if other != site for name in each}
+        if own and others and not own.keys() & others:
+            theirs = _listed(sorted(others)[:3])
+            yield f"{site} writes {_listed([*own][:3])}, and the others write {theirs}"
+
+
+def missing_codes(column: Measurements) -> list[float]:
+    """Return the numbers of a column that look like codes for a missing value, such as 999."""
+    values, counts = np.unique(column[~np.isnan(column)], return_counts=True)
+    ends = (_sentinel(values, counts, at) for at in (0, -1) if len(values) > 1)
+    return [value for value in ends if value is not None]
+
+
+def _sentinel(values: Measurements, counts: Labels, at: int) -> float | None:
+    """Return the least or largest value if it looks like a code for a missing value."""
+    value, others = float(values[at]), values[1:] if at == 0 else values[:-1]
+    nearest, spread = float(others[at]), float(others[-1] - others[0])
+    if value in _SENTINELS and spread and abs(nearest - value) > max(spread / 2, 1):
+        return value
+    if counts[at] < 2 or len(others) < CODES_MAX:
+        return None
+    if value in _SENTINELS and value < 0 <= nearest:
+        return value
+    # A living patient's cholesterol is not 0, where the least of the others is 85.
+    is_zero = value == 0 == at and nearest > float(np.median(others)) / 4
+    return value if is_zero else None
+
+
+def _tells(column: Measurements, labels: Labels) -> Iterator[str]:
+    """Say whether one threshold in a column, or its gaps, tells a class from all others."""
+    rows = _sample(len(column))
+    values, classes = column[rows], labels[rows]
+    missing = np.isnan(values)
+    order = np.argsort(values, kind="stable")
+    ends = np.flatnonzero(np.diff(values[order][: (~missing).sum()])) + 1
+    for label in np.unique(classes)[:CODES_MAX]:
+        members = classes == label
+        base = max(members.mean(), 1 - members.mean())
+        below = np.concatenate(([0], np.cumsum(members[order])))[ends]
+        right = below + (len(rows) - ends) - (members.sum() - below)
+        shares = np.append(right / len(rows), (missing == members).mean())
+        told = float(np.maximum(shares, 1 - shares).max())
+        if told >= NEARLY_ALL > base:
+            yield _alone(told)
+            return
+
+
+def _alone(share: float) -> str:
+    return (
+        f"alone predicts the outcome for {100 * share:.1f} % of the rows: was it known before the "
+        f"outcome?"
+    )
+
+
+def _sample(count: int) -> Labels:
+    """Return rows spread evenly over all."""
+    return np.unique(np.linspace(0, count - 1, min(count, ROWS_MAX)).astype(np.int64))
+
+
+def _listed(names: Sequence[str]) -> str:
+    return ", ".join(map(repr, names))

@@ -1,0 +1,220 @@
+"""Builds a data set from tables, by the role and type of each column.
+
+Text and missing values are refused unless they are declared. Each of several files is a site.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import cache, partial
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from ..errors import DataError
+from ..readers.cells import names_in
+from ..readers.measurements import measured, refuse_missing
+from ..readers.missing_values import MissingValues
+from ..readers.names import indexed, together
+from ..readers.numbers import sign_shown
+from ..readers.rules import Sign
+from ..readers.table import Table
+from .dataset import Dataset, Labels, Measurements
+from .roles import classes, patients, sites
+from .spec import TableSpec
+
+ROW_COUNT_MIN: Final = 20
+CATEGORY_COUNT_MAX: Final = 1000
+"""Categories of one column, each of which becomes a feature."""
+
+
+def dataset_of(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Dataset:
+    """Return the rows of tables of one form as a data set.
+
+    Args:
+        name: The name of the data set.
+        tables: By site; of a single one the key says nothing.
+        spec: The roles of their columns.
+
+    Raises:
+        DataError: One sentence with the file, the line and the column of the first problem.
+    """
+    first = next(iter(tables.values()))
+    for column, what in spec.named():
+        if column not in spec.drop or not any(column in each.names for each in tables.values()):
+            first.check(column, what)
+    for table in tables.values():
+        _check_alike(first, table, spec)
+    tables = {site: with_values(table, spec) for site, table in tables.items()}
+    each = list(tables.values())
+    features = features_of(each[0], spec)
+    count = sum(map(len, each))
+    check_length(first.path, count)
+    measurements = np.empty((count, len(features)))
+    categories: dict[int, tuple[str, ...]] = {}
+    shown = [cache(partial(sign_shown, table)) for table in each]
+    for index, feature in enumerate(features):
+        if feature in spec.categories or any(feature in table.categories for table in each):
+            measurements[:, index], categories[index] = coded(each, feature, spec)
+        else:
+            measurements[:, index] = numbers_in(each, feature, spec, shown)
+    places, site_names = sites(tables, spec)
+    labels: Labels = np.zeros(count, np.int64)
+    class_names: tuple[str, ...] = ("",)
+    if spec.label:
+        labels, class_names = classes(each, spec, places, site_names)
+    whose, unknown = patients(each, spec, places, site_names)
+    return Dataset(
+        name,
+        measurements,
+        labels,
+        features,
+        class_names,
+        categories,
+        places,
+        site_names,
+        whose,
+        remarks=(*_remarks(each), *unknown),
+        rules={at: spec.rule(name) for at, name in enumerate(features) if at not in categories},
+        days=None if spec.arrival is None else _days(each, spec.arrival, spec),
+    )
+
+
+def _days(tables: Sequence[Table], name: str, spec: TableSpec) -> Measurements:
+    """The dates of arrival, of which none may be missing."""
+    parts = [measured(table, name, spec.rule(name), lambda: None) for table in tables]
+    for table, days in zip(tables, parts, strict=True):
+        for row in np.flatnonzero(np.isnan(days))[:1].tolist():
+            advice = f"fill it in, or add {name!r} to data.missing.drop_rows"
+            raise DataError(f"{table.at(row, name)}: the date of arrival is missing; {advice}")
+    return np.concatenate(parts)
+
+
+def check_length(path: Path, count: int) -> None:
+    """Raise `DataError` if there are too few rows to split."""
+    if count < ROW_COUNT_MIN:
+        raise DataError(
+            f"{path}: {count} data rows are too few to split; give at least {ROW_COUNT_MIN}"
+        )
+
+
+def features_of(table: Table, spec: TableSpec) -> tuple[str, ...]:
+    """Return the names of the features.
+
+    Raises:
+        DataError: There is none.
+    """
+    taken = {spec.label, spec.site, spec.patient, spec.arrival, *spec.drop}
+    taken.update(_unnamed_index(table, spec))
+    features = tuple(name for name in table.names if name not in taken)
+    if not features:
+        where = f"{table.path}, line {table.header_line}"
+        raise DataError(
+            f"{where}: there is no feature other than {spec.label!r}; add a numeric column"
+        )
+    return features
+
+
+def _unnamed_index(table: Table, spec: TableSpec) -> tuple[str, ...]:
+    """The columns that number the rows, unless the specification names them."""
+    named = {name for name, _ in spec.named()}
+    return tuple(name for name in table.index if name not in named)
+
+
+def _check_alike(first: Table, other: Table, spec: TableSpec) -> None:
+    """Check that two files have the same columns, in whatever order."""
+    for one, two in ((first, other), (other, first)):
+        known = {*two.names, *spec.drop, *_unnamed_index(one, spec)}
+        lacking = [each for each in one.names if each not in known]
+        if lacking:
+            raise DataError(
+                f"{two.path} lacks the column {lacking[0]!r} that {one.path} has; drop it under "
+                f"data.columns.drop or add it"
+            )
+
+
+def with_values(table: Table, spec: TableSpec) -> Table:
+    """Leave out the rows that lack what each row is to have, and the index."""
+    for name in spec.drop_rows:
+        missing = names_in(table.cells(name), spec.gaps(name)).codes < 0
+        table = table.keep(~missing, f"{missing.sum()} rows without {name!r} are left out")
+    index = _unnamed_index(table, spec)
+    remarks = (f"column {name!r} labels the rows and is skipped" for name in index)
+    return replace(table, remarks=(*table.remarks, *remarks))
+
+
+def numbers_in(
+    tables: Sequence[Table],
+    name: str,
+    spec: TableSpec,
+    shown: Sequence[Callable[[], Sign | None]],
+) -> Measurements:
+    """Return the measurements of a column, NaN where one is missing.
+
+    Args:
+        tables: The tables that contain it.
+        name: The column.
+        spec: The declarations of the columns.
+        shown: The decimal separator of each table, as its other columns show it.
+
+    Raises:
+        DataError: A cell is neither a number nor declared to be missing.
+    """
+    rule = spec.rule(name)
+    values = np.concatenate(
+        [measured(table, name, rule, sign) for table, sign in zip(tables, shown, strict=True)]
+    )
+    _refuse_merged(tables[0], name, values)
+    return values
+
+
+def coded(
+    tables: Sequence[Table], name: str, spec: TableSpec
+) -> tuple[Measurements, tuple[str, ...]]:
+    """Return the numbers of categories, NaN where there is none, and their names.
+
+    Raises:
+        DataError: One is missing and not declared to be, or there are too many.
+    """
+    where, gaps = f"{tables[0].path}, column {name!r}", spec.gaps(name)
+    parts = [names_in(table.cells(name), gaps) for table in tables]
+    for table, part in zip(tables, parts, strict=True):
+        for text in ("", "?", "nan", "NaN"):
+            if text not in gaps and text in (*part.missing, *part.texts):
+                rows = names_in(table.cells(name), MissingValues((text,))).codes < 0
+                refuse_missing(table.at(int(np.flatnonzero(rows)[0]), name), text)
+    found = indexed(where, together(parts))
+    if len(found.texts) > CATEGORY_COUNT_MAX:
+        raise DataError(
+            f"{where}: {len(found.texts)} categories, over the limit of {CATEGORY_COUNT_MAX}; drop "
+            f"the column under data.columns.drop"
+        )
+    return np.where(found.codes < 0, np.nan, found.codes), found.texts
+
+
+def _refuse_merged(table: Table, name: str, values: Measurements) -> None:
+    """Refuse a column that loses half of its values when it is scaled to 32-bit floats.
+
+    That happens where one value lies so far from the others that they become one.
+    """
+    column = values[~np.isnan(values)]
+    count = len(np.unique(column))
+    if count <= 1:
+        return
+    with np.errstate(all="ignore"):  # the deviation of the smallest numbers is 0
+        scaled = ((column - column.mean()) / column.std()).astype(np.float32)
+    if (left := len(np.unique(scaled))) <= count / 2:
+        raise DataError(
+            f"{table.path}, column {name!r}: {count} values become {left} when they are "
+            f"scaled, because of extreme values; remove the outliers or the column"
+        )
+
+
+def _remarks(tables: Sequence[Table]) -> tuple[str, ...]:
+    """Remarks on skipped input, each with its file if there are several."""
+    several = len(tables) > 1
+    return tuple(
+        f"{table.path.name}: {remark}" if several else remark
+        for table in tables
+        for remark in table.remarks
+    )

@@ -1,0 +1,135 @@
+"""Labelled rows as they were measured, and the commitment to samples.
+
+Nothing here reads, divides or scales data: `fl.readers` and `arrays` read, `division` divides,
+`preparation` scales. Source: Macq 2021 (learning sets are blocks of data, committed to
+before use).
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from tclearn.crypto.digest import Digest, digest, sha256
+
+from ..errors import DataError
+from ..readers.rules import ColumnRule
+
+Features = npt.NDArray[np.float32]
+Measurements = npt.NDArray[np.float64]
+Labels = npt.NDArray[np.int64]
+Rows = npt.NDArray[np.int64]
+"""Numbers of rows, from 0."""
+
+
+@dataclass(frozen=True, slots=True, eq=False, weakref_slot=True)
+class Samples:
+    """Rows of features with a class each; the arrays are seen through read-only views."""
+
+    features: Features
+    """float32[n, d]."""
+    labels: Labels
+    """int64[n], a class index from 0."""
+    patients: Labels | None = None
+    """int64[n], the number of each row's patient; None where the data identify no patients."""
+    gaps: Measurements | None = None
+    """float64[n], the share of each row that was missing before imputation; None for no gaps."""
+
+    def __post_init__(self) -> None:
+        features, labels = self.features.view(), self.labels.view()
+        if features.dtype != np.float32 or labels.dtype != np.int64:
+            raise DataError(
+                f"samples are float32 features and int64 labels, "
+                f"not {features.dtype} and {labels.dtype}"
+            )
+        if features.ndim != 2 or labels.shape != features.shape[:1]:
+            raise DataError(
+                f"samples are features [n, d] and labels [n], "
+                f"not {list(features.shape)} and {list(labels.shape)}"
+            )
+        features.setflags(write=False)
+        labels.setflags(write=False)
+        object.__setattr__(self, "features", features)
+        object.__setattr__(self, "labels", labels)
+
+    def __len__(self) -> int:
+        return len(self.labels)
+
+    def take(self, rows: Rows) -> "Samples":
+        """Return some of the rows, with their patients."""
+        patients = None if self.patients is None else self.patients[rows]
+        gaps = None if self.gaps is None else self.gaps[rows]
+        return Samples(self.features[rows], self.labels[rows], patients, gaps)
+
+
+def joined(sets: Sequence[Samples]) -> Samples:
+    """Return the rows of several sets, one after the other."""
+    features = np.concatenate([each.features for each in sets])
+    return Samples(features, np.concatenate([each.labels for each in sets]))
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Dataset:
+    """Rows as they were measured, in the order of the source, with names of columns and classes."""
+
+    name: str
+    """Where the rows come from: a data set's name or a file's."""
+    measurements: npt.NDArray[Any]
+    """[n, d], not scaled, float64 where rows come from a table: a large mean would take the digits
+    of a smaller type. NaN where a value is missing; in a column of categories the number of the
+    category. Arrays keep their type: pixels are bytes."""
+    labels: Labels
+    """int64[n], a class index from 0."""
+    feature_names: tuple[str, ...]
+    """One name per feature column."""
+    class_names: tuple[str, ...]
+    """One name per class index."""
+    categories: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
+    """The names of the categories, by the number of their column."""
+    sites: Labels | None = None
+    """int64[n], where a row was measured: an index into `site_names`; None where nothing says
+    it."""
+    site_names: tuple[str, ...] = ()
+    """One name per site."""
+    patients: Labels | None = None
+    """int64[n], whose row it is; None where nothing says it, and rows are taken for patients."""
+    reserved: npt.NDArray[np.int8] | None = None
+    """int8[n]: `FREE`, or the set that the file keeps a row for; None where it keeps none."""
+
+    image_shape: tuple[int, ...] = ()
+    """Channels, height and width, where a row is an image; empty where it is none."""
+    pixel_max: int = 1
+    """The divisor of the measurements: 255 for bytes of images."""
+    remarks: tuple[str, ...] = ()
+    """Remarks on input that was skipped in the files, one sentence each."""
+    rules: Mapping[int, ColumnRule] = field(default_factory=dict)
+    """How the numeric columns of a table were read, by the number of the column."""
+    days: Measurements | None = None
+    """float64[n], the day on which each row arrived; None without a column for it."""
+
+    def __len__(self) -> int:
+        return len(self.labels)
+
+    def measured(self, rows: Rows | slice) -> Measurements:
+        """Return the measurements of some rows, float64[k, d]."""
+        chosen = self.measurements[rows]
+        return np.asarray(chosen / self.pixel_max if self.pixel_max > 1 else chosen, np.float64)
+
+
+FREE, FOR_G, FOR_T = 0, 1, 2
+"""The set for which a file reserves a row: none, the validation set G, or the test set T."""
+
+
+def samples_digest(samples: Samples) -> Digest:
+    """Return the commitment to samples: types, shapes and little-endian bytes, in row order."""
+    features = np.ascontiguousarray(samples.features, dtype="<f4")
+    labels = np.ascontiguousarray(samples.labels, dtype="<i8")
+    return digest(
+        "tclearn/samples/v1",
+        {
+            "features": ["F32", list(features.shape), sha256(features.data)],
+            "labels": ["I64", list(labels.shape), sha256(labels.data)],
+        },
+    )

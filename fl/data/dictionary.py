@@ -1,0 +1,208 @@
+"""A data dictionary: the type and the anomalies of each column of a data set.
+
+It is computed from the parsed data, so it shows how every cell was read.
+"""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Final, Literal
+
+import numpy as np
+
+from ..readers.missing_values import MissingValues
+from .column_warnings import of_categories, of_classes, of_numbers, of_site_names, of_sites
+from .dataset import Dataset, Labels, Measurements, Rows
+from .spec import TableSpec
+
+if TYPE_CHECKING:
+    from ..readers.table import Table
+
+Role = Literal["outcome", "site", "patient", "feature", "dropped"]
+Kind = Literal["numbers", "categories", "names"]
+
+NAMES_MAX: Final = 50
+"""Names of one column that are counted, the most frequent."""
+
+OUTCOME: Final = "outcome"
+"""The name of the classes if no column names them."""
+
+
+@dataclass(frozen=True, slots=True)
+class ValueSummary:
+    """The values of a column, or of the rows of one site."""
+
+    gaps: int
+    """How many values are missing."""
+    least: float | None = None
+    median: float | None = None
+    most: float | None = None
+    """Of numbers, as they are learned from; None where there is none."""
+    names: Mapping[str, int] = field(default_factory=dict)
+    """The count of each category, the most frequent first."""
+
+
+@dataclass(frozen=True, slots=True)
+class ColumnSummary:
+    """One column."""
+
+    name: str
+    role: Role
+    """Its role."""
+    kind: Kind
+    """How its cells are read."""
+    distinct: int
+    """How many of its values are different."""
+    values: ValueSummary
+    """In all rows."""
+    gap_words: Mapping[str, int] = field(default_factory=dict)
+    """The markers of missing values, with their counts; an empty cell is the empty text."""
+    sites: Mapping[str, ValueSummary] = field(default_factory=dict)
+    """By site, where there are sites."""
+    remarks: tuple[str, ...] = ()
+    """Oddities, one sentence each."""
+
+
+@dataclass(frozen=True, slots=True)
+class Dictionary:
+    """All columns of a data set."""
+
+    entries: tuple[ColumnSummary, ...]
+    """In the order of the file; of images, the outcome alone."""
+    remarks: tuple[str, ...]
+    """Remarks on input that was skipped in the files, one sentence each."""
+
+
+def dictionary_of(
+    dataset: Dataset, tables: "Sequence[Table]" = (), spec: TableSpec | None = None
+) -> Dictionary:
+    """Describe a data set.
+
+    Args:
+        dataset: The data that were read.
+        tables: The tables that it was read from, if there are such.
+        spec: The declarations of their columns.
+    """
+    by_site = _rows_by_site(dataset)
+    features = {
+        name: _feature(dataset, index, by_site)
+        for index, name in enumerate(() if dataset.image_shape else dataset.feature_names)
+    }
+    if not tables or spec is None:
+        outcome = _names(OUTCOME, "outcome", dataset.labels, dataset.class_names, by_site)
+        return Dictionary((*features.values(), outcome), dataset.remarks)
+    from ..readers.cells import names_in  # Arrow loads here
+    from ..readers.names import together
+    from .columns import with_values
+
+    tables = [with_values(table, spec) for table in tables]
+    roles: dict[str | None, Role] = {
+        spec.label: "outcome",
+        spec.site: "site",
+        spec.patient: "patient",
+    }
+    entries = []
+    for name in tables[0].names:
+        if name in features:
+            entries.append(_with_gap_words(features[name], dataset, tables))
+        elif all(name in table.names for table in tables):
+            found = together([names_in(table.cells(name), spec.gaps(name)) for table in tables])
+            entry = _names(name, roles.get(name, "dropped"), found.codes, found.texts, by_site)
+            entries.append(_with_remarks(entry, spec))
+    return Dictionary(tuple(entries), dataset.remarks)
+
+
+def _feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> ColumnSummary:
+    """Describe a column that is learned from."""
+    name = dataset.feature_names[index]
+    column = dataset.measurements[:, index].astype(np.float64) / dataset.pixel_max
+    if index in dataset.categories:
+        texts = dataset.categories[index]
+        codes = np.where(np.isnan(column), -1, column).astype(np.int64)
+        entry = _names(name, "feature", codes, texts, by_site)
+        remarks = (
+            *of_categories(codes, texts, dataset.labels),
+            *of_sites({site: values.names for site, values in entry.sites.items()}),
+        )
+        return replace(entry, kind="categories", remarks=remarks)
+    sites = {site: _numbers(column[rows]) for site, rows in by_site.items()}
+    medians = {site: values.median for site, values in sites.items()}
+    return ColumnSummary(
+        name=name,
+        role="feature",
+        kind="numbers",
+        distinct=len(np.unique(column[~np.isnan(column)])),
+        values=_numbers(column),
+        sites=sites,
+        remarks=tuple(of_numbers(name, column, dataset.labels, medians)),
+    )
+
+
+def _numbers(column: Measurements) -> ValueSummary:
+    """Describe numbers."""
+    present = column[~np.isnan(column)]
+    gaps = len(column) - len(present)
+    if not len(present):
+        return ValueSummary(gaps)
+    return ValueSummary(gaps, float(present.min()), float(np.median(present)), float(present.max()))
+
+
+def _names(
+    name: str, role: Role, codes: Labels, texts: Sequence[str], by_site: Mapping[str, Rows]
+) -> ColumnSummary:
+    """Describe names, given as indices; one below 0 is a missing one."""
+
+    def counted(rows: Labels) -> ValueSummary:
+        missing = int((rows < 0).sum())
+        if role == "patient" or (role == "dropped" and len(texts) > NAMES_MAX):
+            return ValueSummary(missing)  # ids and free text may identify patients
+        counts = np.bincount(rows[rows >= 0], minlength=len(texts))
+        most = np.argsort(-counts, kind="stable")[:NAMES_MAX]
+        names = {texts[index]: int(counts[index]) for index in most if counts[index]}
+        return ValueSummary(missing, names=names)
+
+    sites = {site: counted(codes[rows]) for site, rows in by_site.items()}
+    return ColumnSummary(name, role, "names", len(texts), counted(codes), sites=sites)
+
+
+def _with_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
+    """Add the remarks on sites and outcome, such as which values count as positive."""
+    if entry.role == "site" and not spec.merge:
+        return replace(entry, remarks=tuple(of_site_names(list(entry.values.names))))
+    if entry.role != "outcome":
+        return entry
+    if not spec.positive:
+        return replace(entry, remarks=tuple(of_classes(entry.values.names)))
+    positive = MissingValues(spec.positive)
+    classes = {
+        which: ", ".join(repr(name) for name in entry.values.names if (name in positive) is sign)
+        for which, sign in (("positive", True), ("negative", False))
+    }
+    by_site = {site: values.names for site, values in entry.sites.items()}
+    said = "; ".join(f"{which}: {names}" for which, names in classes.items())
+    return replace(entry, remarks=(said, *of_sites(by_site)))
+
+
+def _with_gap_words(
+    entry: ColumnSummary, dataset: Dataset, tables: "Sequence[Table]"
+) -> ColumnSummary:
+    """Add the markers of a feature's missing values, with their counts."""
+    if not entry.values.gaps:
+        return entry
+    from ..readers.cells import words_in
+
+    index, start, words = dataset.feature_names.index(entry.name), 0, Counter[str]()
+    missing = np.isnan(dataset.measurements[:, index])
+    for table in tables:
+        words.update(words_in(table.cells(entry.name), missing[start : start + len(table)]))
+        start += len(table)
+    return replace(entry, gap_words=dict(words.most_common(NAMES_MAX)))
+
+
+def _rows_by_site(dataset: Dataset) -> Mapping[str, Rows]:
+    """Return the rows of each site."""
+    if dataset.sites is None:
+        return {}
+    order = np.argsort(dataset.sites, kind="stable")
+    ends = np.searchsorted(dataset.sites[order], np.arange(1, len(dataset.site_names)))
+    return dict(zip(dataset.site_names, np.split(order, ends), strict=True))

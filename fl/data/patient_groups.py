@@ -1,0 +1,95 @@
+"""Groups rows by patient, the unit of every split.
+
+Without patient ids each row is a patient, and byte-identical rows count as one.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from .dataset import Dataset, Labels, Rows
+from .preprocessing import BLOCK_BYTES
+
+REPEATS_MAX = 0.1
+"""Where more of the rows than this have an equal one, the measurements are coarse, and equal rows
+are no repeats."""
+
+
+class PatientGroups(NamedTuple):
+    """The patients of a data set; where each has one row, patient and row have one number."""
+
+    of_rows: Rows
+    """The patient of each row."""
+    labels: Labels
+    """The class of each patient: the last of their classes."""
+    sites: Labels
+    """Where he was."""
+    reserved: Labels
+    """The set for which the file reserves each patient."""
+
+
+def units_of(dataset: Dataset) -> PatientGroups:
+    """Find the patients, numbered in the order in which they first appear."""
+    whose = repeats(dataset) if dataset.patients is None else dataset.patients
+    _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
+    order = np.argsort(np.argsort(first))
+    of_rows = order[of_rows].astype(np.int64)
+    count, none = len(first), np.zeros(len(dataset), dtype=np.int64)
+    labels, sites, reserved = (np.zeros(count, dtype=np.int64) for _ in range(3))
+    np.maximum.at(labels, of_rows, dataset.labels)
+    np.maximum.at(sites, of_rows, none if dataset.sites is None else dataset.sites)
+    kept = none if dataset.reserved is None else dataset.reserved.astype(np.int64)
+    np.maximum.at(reserved, of_rows, kept)
+    return PatientGroups(of_rows, labels, sites, reserved)
+
+
+def repeats(dataset: Dataset) -> Rows:
+    """Return for each row the number of the first that is equal to it at its site.
+
+    Its own where equal rows are common: then they are other patients of whom little was measured.
+    """
+    count = len(dataset)
+    found = np.arange(count, dtype=np.int64)
+    # Equal rows have equal sums. Only those whose sum another row has are compared in full.
+    _, of_sums, counts = np.unique(_sums(dataset), return_inverse=True, return_counts=True)
+    suspect = np.flatnonzero(counts[of_sums] > 1)
+    if not len(suspect):
+        return found
+    sites = np.zeros(count, np.int64) if dataset.sites is None else dataset.sites
+    parts = (dataset.measurements[suspect], dataset.labels[suspect, None], sites[suspect, None])
+    cells = np.hstack([np.ascontiguousarray(part).view(np.uint8) for part in parts])
+    whole = cells.view(np.dtype((np.void, cells.shape[1]))).reshape(-1)
+    _, first, inverse, counts = np.unique(
+        whole, return_index=True, return_inverse=True, return_counts=True
+    )
+    if (counts[inverse] > 1).sum() / count > REPEATS_MAX:
+        return found
+    found[suspect] = suspect[first[inverse]]
+    return found
+
+
+def _sums(dataset: Dataset) -> npt.NDArray[np.uint64]:
+    """Return a sum of each row's bits, weighted by chance: uint64[n]."""
+    rows = dataset.measurements
+    words = np.dtype(f"u{rows.dtype.itemsize}")
+    chance = np.random.default_rng(0)
+    weights = chance.integers(0, 2**64, rows.shape[1], dtype=np.uint64)
+    size = max(1, BLOCK_BYTES // (8 * max(1, rows.shape[1])))
+    blocks = [
+        np.ascontiguousarray(rows[start : start + size]).view(words).astype(np.uint64) @ weights
+        for start in range(0, len(rows), size)
+    ]
+    return np.concatenate(blocks)
+
+
+def repeat_count(dataset: Dataset) -> int:
+    """Return how many rows repeat another and stay with it."""
+    if dataset.patients is not None:
+        return 0
+    return len(dataset) - len(np.unique(repeats(dataset)))
+
+
+def rows_of(units: PatientGroups, chosen: Rows) -> Rows:
+    """Return the rows of some patients, in the order of the data set."""
+    return np.flatnonzero(np.isin(units.of_rows, chosen)).astype(np.int64)

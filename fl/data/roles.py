@@ -1,0 +1,272 @@
+"""Reads the columns of class, site and patient.
+
+An unknown outcome does not count as negative, and rows without an id do not count as one patient.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+import numpy as np
+
+from ..errors import DataError
+from ..readers.cells import names_in, text_at, whole_numbers
+from ..readers.missing_values import MissingValues, as_number, is_usual, may_be_name
+from ..readers.names import Names, indexed, renamed, together
+from ..readers.table import Table, is_text
+from ..text import alike, shown
+from .dataset import Labels
+from .spec import TableSpec
+
+CLASS_COUNT_MAX: Final = 256
+
+_PLACEHOLDER_FACTOR: Final = 5
+
+_ROUNDED: Final = re.compile(r"\d([.,]\d+)?E\+\d+", re.IGNORECASE)
+"""A long number as a spreadsheet shows it, and saves it in a text file."""
+
+
+def classes(
+    tables: Sequence[Table], spec: TableSpec, places: Labels | None, site_names: Sequence[str]
+) -> tuple[Labels, tuple[str, ...]]:
+    """Return class indices and class names.
+
+    Args:
+        tables: The tables that contain them.
+        spec: The declarations of the columns.
+        places: The site of each row; None where nothing says it.
+        site_names: The names of the sites.
+
+    Raises:
+        DataError: An outcome is missing, or nothing shows what a value means.
+    """
+    name, where = spec.label, f"{tables[0].path}, column {spec.label!r}"
+    found = _complete(tables, name, spec, MissingValues((*spec.positive, *spec.negative)))
+    if spec.positive:
+        return _positive(where, found, spec)
+    for group in alike([text for text in found.texts if as_number(text) is None]):
+        said = " and ".join(map(shown, group))
+        raise DataError(f"{where}: the classes {said} differ in spelling only; use one spelling")
+    if places is not None:
+        _check_one_form(where, found, places, site_names)
+    found = indexed(where, found)
+    if len(found.texts) < 2:
+        raise DataError(
+            f"{where}: every row has the class {shown(found.texts[0])}; give at least two classes"
+        )
+    if len(found.texts) > CLASS_COUNT_MAX:
+        raise DataError(
+            f"{where}: {len(found.texts)} classes, over the limit of {CLASS_COUNT_MAX}; "
+            f"name a column of classes, not of measurements"
+        )
+    return found.codes, found.texts
+
+
+def sites(tables: Mapping[str, Table], spec: TableSpec) -> tuple[Labels | None, tuple[str, ...]]:
+    """Return where each row was measured: by the column of the site, or by its file.
+
+    Raises:
+        DataError: A site is missing, or one that is merged does not occur.
+    """
+    merged = {old: new for new, names in spec.merge.items() for old in names}
+    if spec.site is not None:
+        found = _complete(list(tables.values()), spec.site, spec, MissingValues(merged))
+    elif len(tables) > 1:
+        lengths = [len(table) for table in tables.values()]
+        found = Names(np.repeat(np.arange(len(tables)), lengths), tuple(tables), ())
+    else:
+        return None, ()
+    unknown = sorted(merged.keys() - set(found.texts))
+    if unknown:
+        raise DataError(f"data.merge: there is no site {unknown[0]!r}")
+    found = indexed("the sites", renamed(found, merged))
+    return found.codes, found.texts
+
+
+def patients(
+    tables: Sequence[Table], spec: TableSpec, places: Labels | None, site_names: Sequence[str]
+) -> tuple[Labels | None, tuple[str, ...]]:
+    """Return whose row each is, and what a reader should know of it.
+
+    Files of several sites count their patients each by itself. Where the number of a patient is
+    declared to be missing, each row is of another one.
+
+    Raises:
+        DataError: A number is missing or rounded, or a patient appears at two sites.
+    """
+    name = spec.patient
+    if name is None:
+        return None, ()
+    found, count, alone = [], 0, 0
+    for table in tables:
+        codes, unknown = _numbered(table, name, spec.gaps(name))
+        found.append(codes + count)
+        count, alone = count + len(codes), alone + unknown
+    whose = np.concatenate(found)
+    if places is not None:
+        _check_one_site(tables, name, whose, places, site_names)
+    remarks = list(_placeholder(tables, name, whose))
+    if alone:
+        remarks.append(f"{alone} rows have no {name!r}; each counts as a separate patient")
+    return whose, tuple(remarks)
+
+
+def _placeholder(tables: Sequence[Table], name: str, whose: Labels) -> Iterator[str]:
+    """Remark on an id with far more rows than any other, such as 0 or 99999."""
+    counts = np.bincount(whose, minlength=2)
+    second, most = np.partition(counts, -2)[-2:]
+    if most >= _PLACEHOLDER_FACTOR * second:
+        table, row = _place(tables, int((whose == counts.argmax()).argmax()))
+        yield (
+            f"{name}: {shown(text_at(table.cells(name), row))} has {most} rows and no other "
+            f"patient more than {second}: if it means unknown, add it to data.missing.where"
+        )
+
+
+def _numbered(table: Table, name: str, gaps: MissingValues) -> tuple[Labels, int]:
+    """Return the patients of one table, less than its length, and how many rows have none."""
+    column = table.cells(name)
+    numbers = whole_numbers(column)
+    if numbers is not None and not gaps.numbers:
+        return np.unique(numbers, return_inverse=True)[1], 0  # as nearly all are, and quick
+    names = names_in(column, gaps)
+    for text in names.texts:
+        if is_usual(text):
+            _refuse_unknown(table, name, text)
+        if _ROUNDED.fullmatch(text) and is_text(column):
+            row = int(np.flatnonzero(names.codes == names.texts.index(text))[0])
+            raise DataError(
+                f"{table.at(row, name)}: {shown(text)} was rounded by a spreadsheet, and may be "
+                f"several patients; save the column as text"
+            )
+    if "" in names.missing and "" not in gaps:
+        _refuse_unknown(table, name, "")
+    # 1001 and 1001.0 are one patient.
+    keys = {text: str(value) for text in names.texts if (value := as_number(text)) is not None}
+    codes = renamed(names, keys).codes if keys else names.codes
+    unknown = codes < 0
+    codes[unknown] = np.arange(unknown.sum()) + codes.max(initial=-1) + 1
+    return codes, int(unknown.sum())
+
+
+def _complete(tables: Sequence[Table], name: str, spec: TableSpec, sure: MissingValues) -> Names:
+    """Return the names in a column of which none may be missing.
+
+    Args:
+        tables: The tables that contain it.
+        name: The column.
+        spec: The declarations of the columns.
+        sure: Names that are none of the usual words for a missing one, whatever they look like.
+    """
+    gaps = spec.gaps(name)
+    parts = [names_in(table.cells(name), gaps) for table in tables]
+    found = together(parts)
+    words = any(as_number(text) is None and not is_usual(text) for text in found.texts)
+    suspect = [
+        text
+        for text in found.texts
+        if is_usual(text) and text not in sure and not (words and may_be_name(text, found.texts))
+    ]
+    if not suspect and not found.missing:
+        return found
+    for table, part in zip(tables, parts, strict=True):
+        chosen = [-1, *(part.texts.index(text) for text in suspect if text in part.texts)]
+        rows = np.flatnonzero(np.isin(part.codes, chosen))
+        if len(rows):
+            row = int(rows[0])
+            text = text_at(table.cells(name), row)
+            what = f"the value is missing ({shown(text)})" if text else "the cell is empty"
+            many = f", as in {len(rows)} rows" if len(rows) > 1 else ""
+            declared = f'values: ["{text}"], ' if text and text not in gaps else ""
+            raise DataError(
+                f"{table.at(row, name)}: {what}{many}; fill it in, or leave such rows out: "
+                f"data.missing: {{{declared}drop_rows: [{name}]}}"
+            )
+    raise AssertionError(name)
+
+
+def _positive(where: str, found: Names, spec: TableSpec) -> tuple[Labels, tuple[str, ...]]:
+    """Return 1 for the classes that are declared to be positive, and 0 for those that are not."""
+    positive, negative = MissingValues(spec.positive), MissingValues(spec.negative)
+    of_texts = np.array([text in positive for text in found.texts])
+    labels = of_texts[found.codes].astype(np.int64)
+    if labels.all() or not labels.any():
+        which = "every row" if labels.all() else "no row"
+        raise DataError(f"{where}: {which} is positive; correct data.label.positive")
+    others = {text: count for text, count in found.counts().items() if text not in positive}
+    unclear = {text: count for text, count in others.items() if text not in negative}
+    sure = not spec.negative and (len(others) == 1 or _are_degrees(found.texts, positive))
+    if unclear and not sure:
+        first = list(unclear.items())[:12]
+        said = ", ".join(f"{shown(text)} ({count} rows)" for text, count in first)
+        raise DataError(
+            f"{where}: {said}: neither positive nor negative; list negative classes under "
+            f"data.label.negative, and unknown outcomes under data.missing.values"
+        )
+    return labels, ("negative", "positive")
+
+
+def _are_degrees(texts: Sequence[str], positive: MissingValues) -> bool:
+    """Whether classes are consecutive grades from 0 or 1, of which the highest are positive."""
+    numbers = sorted({value for text in texts if isinstance(value := as_number(text), int)})
+    if len(numbers) < len(texts) or numbers[0] not in (0, 1):
+        return False
+    if numbers[-1] - numbers[0] >= len(numbers):
+        return False
+    chosen = [str(number) in positive for number in numbers]
+    return chosen == sorted(chosen)
+
+
+def _check_one_form(where: str, found: Names, places: Labels, site_names: Sequence[str]) -> None:
+    """Refuse classes that are numbers at one site and words at another."""
+    words = np.array([as_number(text) is None for text in found.texts])[found.codes]
+    kinds: dict[bool, str] = {}
+    for number, site in enumerate(site_names):
+        there = words[places == number]
+        if len(there) and there.all() == there.any():
+            kinds.setdefault(bool(there[0]), site)
+        elif len(there):
+            return
+    if len(kinds) == 2:
+        raise DataError(
+            f"{where}: {kinds[True]!r} writes words, and {kinds[False]!r} numbers; use one form, "
+            "or list both forms under data.label.positive and data.label.negative"
+        )
+
+
+def _check_one_site(
+    tables: Sequence[Table], name: str, whose: Labels, places: Labels, site_names: Sequence[str]
+) -> None:
+    """Check that the rows of a patient are all of one site."""
+    _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
+    before = first[of_rows]
+    for row in np.flatnonzero(places != places[before])[:1].tolist():
+        lines = [_place(tables, each) for each in (int(before[row]), row)]
+        (table, one), (second, other) = lines
+        text = text_at(table.cells(name), one)
+        raise DataError(
+            f"{table.path}: patient {text} appears at {site_names[places[before[row]]]} and "
+            f"{site_names[places[row]]} ({table.place(one)}, {second.place(other)}); give one "
+            f"of them another {name} or merge the sites, or add it to data.missing.where if it "
+            f"means unknown"
+        )
+
+
+def _place(tables: Sequence[Table], row: int) -> tuple[Table, int]:
+    """Return the table of a row, and its number there."""
+    for table in tables:
+        if row < len(table):
+            return table, row
+        row -= len(table)
+    raise AssertionError(row)
+
+
+def _refuse_unknown(table: Table, name: str, text: str) -> None:
+    names = names_in(table.cells(name), MissingValues((text,)))
+    rows = np.flatnonzero(names.codes < 0)
+    what = f"the patient is unknown ({shown(text)})" if text else "the cell is empty"
+    many = f", as in {len(rows)} rows" if len(rows) > 1 else ""
+    raise DataError(
+        f'{table.at(int(rows[0]), name)}: {what}{many}; fill it in, or add "{text}" to '
+        "data.missing.values: each such row then counts as a separate patient"
+    )

@@ -1,0 +1,79 @@
+"""Chooses the reader of a data file by its suffix."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ..errors import DataError
+from ..readers.suffixes import ARRAYS_SUFFIX, HEART_SUFFIX, WORKBOOK_SUFFIXES, suffix_of
+from .arrays import read_npz
+from .builtin_datasets import HEART, HEART_COLUMNS
+from .dataset import Dataset
+from .spec import TableSpec
+
+if TYPE_CHECKING:
+    from ..readers.table import Table
+
+
+def read_files(files: Mapping[str, Path], spec: TableSpec | None) -> Dataset:
+    """Read a data set that lies in a file, or in one file of each site: see `read_described`."""
+    return read_described(files, spec)[0]
+
+
+def read_described(
+    files: Mapping[str, Path], spec: TableSpec | None
+) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
+    """Read a data set with the tables that it is made of, and what is known of their columns.
+
+    Args:
+        files: By site; of a single file the key says nothing.
+        spec: The roles of the columns; None for arrays and known data sets.
+
+    Raises:
+        DataError: One sentence with the file, the line and the column of the first problem.
+    """
+    paths = list(files.values())
+    name = paths[0].stem if len(paths) == 1 else paths[0].parent.name or "data"
+    suffixes = set(map(suffix_of, paths))
+    if ARRAYS_SUFFIX in suffixes:
+        return read_npz(files, name, {} if spec is None else spec.merge), (), None
+    if suffixes == {HEART_SUFFIX}:
+        spec = HEART if spec is None else replace(HEART, merge=spec.merge)
+    if spec is None:
+        raise DataError(f"{paths[0]}: name the label column")
+    from .columns import dataset_of  # loads Arrow, which only tables need
+
+    tables = {site: read_table(path, spec) for site, path in files.items()}
+    return dataset_of(name, tables, spec), list(tables.values()), spec
+
+
+def read_table(path: Path, spec: TableSpec) -> "Table":
+    """Read one table; of what is said of its columns, the label and the signs are needed.
+
+    Raises:
+        DataError: See `read_described`.
+    """
+    from ..readers.delimited import read_delimited
+
+    suffix = suffix_of(path)
+    if suffix == ".parquet":
+        from ..readers.parquet import read_parquet
+
+        return replace(read_parquet(path), decimal=spec.decimal)
+    if suffix in WORKBOOK_SUFFIXES:
+        from ..readers.workbook import read_workbook
+
+        return read_workbook(path, spec.label, spec.decimal)
+    names = HEART_COLUMNS if suffix == HEART_SUFFIX else ()
+    return read_delimited(path, spec.label, names, encoding=spec.encoding, decimal=spec.decimal)
+
+
+def from_csv(path: Path | str, spec: str | TableSpec) -> Dataset:
+    """Read one table, given what its columns are or the name of its label column alone.
+
+    Raises:
+        DataError: See `read_described`.
+    """
+    chosen = TableSpec(spec) if isinstance(spec, str) else spec
+    return read_files({"": Path(path)}, chosen)

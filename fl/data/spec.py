@@ -1,0 +1,75 @@
+"""Declarations about the columns of a table."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from ..readers.missing_values import MissingValues
+from ..readers.rules import ColumnRule, Order, Sign
+
+
+@dataclass(frozen=True, slots=True)
+class TableSpec:
+    """The roles of a table's columns; all other columns are numeric features."""
+
+    label: str
+    """The column of the class; empty where none is known, and nothing can be learned."""
+    positive: tuple[str, ...] = ()
+    """The classes that are one, `positive`; none where each is its own."""
+    site: str | None = None
+    """The column that says where a row was measured."""
+    patient: str | None = None
+    """The column that says whose row it is."""
+    missing: tuple[str, ...] = ()
+    """The markers of a missing value."""
+    missing_where: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The same for single columns: a cholesterol of 0."""
+    drop: tuple[str, ...] = ()
+    """Columns that are not looked at."""
+    categories: tuple[str, ...] = ()
+    """Columns whose values are names, also where they are written as numbers."""
+    merge: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Sites that are one, by the name that they get."""
+    negative: tuple[str, ...] = ()
+    """The classes that are `negative`; none where what is not positive leaves no doubt."""
+    drop_rows: tuple[str, ...] = ()
+    """Columns without whose value a row is left out."""
+    limits: tuple[str, ...] = ()
+    """Columns in which `<0.1` is read as 0.1."""
+    units: Mapping[str, str] = field(default_factory=dict)
+    """The units that may follow the numbers of a column."""
+    dates: Mapping[str, Order] = field(default_factory=dict)
+    """Columns that are dates, by the order of their parts."""
+    decimal: Sign | None = None
+    """The decimal separator, if the files do not show it."""
+    encoding: str | None = None
+    """The encoding of text files, if they do not show it."""
+    arrival: str | None = None
+    """The column with the date on which a row arrived; it is among `dates`."""
+
+    def gaps(self, name: str) -> MissingValues:
+        """Return the markers of missing values in a column."""
+        return MissingValues((*self.missing, *self.missing_where.get(name, ())))
+
+    def rule(self, name: str) -> ColumnRule:
+        """Return how the cells of a numeric column are read."""
+        return ColumnRule(
+            self.gaps(name), name in self.limits, self.units.get(name), self.dates.get(name)
+        )
+
+    def named(self) -> tuple[tuple[str, str], ...]:
+        """Return every column that is named, and what it is to be."""
+        roles = ((self.site, "site column"), (self.patient, "patient column"))
+        several = (
+            (self.drop, "column to drop"),
+            (self.categories, "column of categories"),
+            (self.missing_where, "column with missing values"),
+            (self.drop_rows, "column for data.missing.drop_rows"),
+            (self.limits, "column with limits"),
+            (self.units, "column with a unit"),
+            (self.dates, "column of dates"),
+        )
+        return (
+            *(((self.label, "label column"),) if self.label else ()),
+            *((name, what) for name, what in roles if name is not None),
+            *((name, what) for names, what in several for name in names),
+        )

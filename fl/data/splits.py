@@ -1,0 +1,297 @@
+"""Splits rows into G, the test set T, the root set, and each hospital's training set and L.
+
+All rows of a patient stay in one set. Without patient ids each row is a patient, and byte-identical
+rows count as one.
+
+Sources: Macq 2021 (silos; G is the same for all, L is a hospital's own).
+"""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import numpy as np
+
+from ..errors import LeakError, SpecError, SplitError
+from .dataset import FOR_G, FOR_T, Dataset, Labels, Rows
+from .partition import SAMPLES_MIN, BySite, Dirichlet, Iid, Partition, Quantity, parts_of
+from .patient_groups import PatientGroups, repeats, rows_of, units_of
+
+LOCAL_SAMPLES_MIN = 5
+ALPHA_MIN = 0.001
+ALPHA_MAX = 1_000_000.0
+HOSPITAL_COUNT_MAX = 10_000
+PROPOSED_MAX = 5
+"""The most hospitals that are proposed for data of unknown sites."""
+FRACTION_MAX_PPM = 900_000
+"""Of a hospital of `SAMPLES_MIN` patients, one is left to train on."""
+_MILLION = 1_000_000
+
+
+@dataclass(frozen=True, slots=True)
+class Fractions:
+    """How much of the data goes where, in millionths of the patients."""
+
+    global_ppm: int
+    """To G, which all hospitals share and none trains on."""
+    local_ppm: int
+    """Of a hospital's own patients, to its L; at least `LOCAL_SAMPLES_MIN`."""
+    test_ppm: int = 0
+    """To T, which no hospital ever sees."""
+    root_ppm: int = 0
+    """To the root set, on which every hospital may train."""
+
+
+class HospitalRows(NamedTuple):
+    """The rows of one hospital."""
+
+    train: Rows
+    """Its training rows."""
+    local: Rows
+    """Its L."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Division:
+    """Each row in exactly one set, in the order of the data set."""
+
+    global_rows: Rows
+    """G."""
+    test_rows: Rows
+    """T."""
+    root_rows: Rows
+    """The root."""
+    hospitals: tuple[HospitalRows, ...]
+    """One entry per hospital."""
+
+    def sets(self) -> Iterator[tuple[str, Rows]]:
+        """Yield every set with its name; those of a hospital by its number from 1."""
+        yield from (("G", self.global_rows), ("T", self.test_rows), ("root", self.root_rows))
+        for number, (train, local) in enumerate(self.hospitals, 1):
+            yield from ((f"train {number}", train), (f"L {number}", local))
+
+
+def divide(
+    dataset: Dataset, hospital_count: int, partition: Partition, fractions: Fractions, seed: int
+) -> Division:
+    """Divide the patients of a data set; every row lands in exactly one set.
+
+    G is drawn first, then T, then the root: they depend on neither the partition nor the number of
+    hospitals.
+
+    Args:
+        dataset: The rows, as measured.
+        hospital_count: How many hospitals there are.
+        partition: How the patients outside G, T and the root fall to them.
+        fractions: How many go where, each in the proportions of classes and sites as far as whole
+            patients allow. Rows that a file reserves for G or T go there instead.
+        seed: The only randomness.
+
+    Raises:
+        SpecError: An argument is outside its range.
+        SplitError: The patients do not suffice, whatever the seed.
+    """
+    _check(hospital_count, partition, fractions)
+    check_rows(dataset, hospital_count, partition, fractions)
+    generator = np.random.Generator(np.random.PCG64(seed))
+    units = units_of(dataset)
+    rest = np.arange(len(units.labels), dtype=np.int64)
+    drawn = []
+    for kept_for, ppm in _public(fractions):
+        chosen, rest = _public_set(units, rest, kept_for, ppm, generator)
+        drawn.append(rows_of(units, chosen))
+    hospitals = []
+    parts = parts_of(units.labels, units.sites, rest, hospital_count, partition, generator)
+    for part in parts:
+        count = max(LOCAL_SAMPLES_MIN, len(part) * fractions.local_ppm // _MILLION)
+        local, train = _stratified(units, part, count, generator)
+        hospitals.append(HospitalRows(rows_of(units, train), rows_of(units, local)))
+    in_global, in_test, in_root = drawn
+    return Division(in_global, in_test, in_root, tuple(hospitals))
+
+
+def check_apart(dataset: Dataset, division: Division) -> None:
+    """Check that no row, no patient and no repeated row is in two sets.
+
+    Raises:
+        LeakError: One does; the message names it and the sets.
+    """
+    names = [name for name, _ in division.sets()]
+    rows = np.concatenate([rows for _, rows in division.sets()])
+    sets = np.repeat(np.arange(len(names)), [len(rows) for _, rows in division.sets()])
+    whose, what = dataset.patients, "patient"
+    if whose is None:
+        whose, what = repeats(dataset), "the repeated row"
+    for of_rows, said in ((rows, ""), (whose[rows], f"{what} of ")):
+        _, first, same = np.unique(of_rows, return_index=True, return_inverse=True)
+        before = first[same]
+        twice = (sets != sets[before]) if said else (before != np.arange(len(rows)))
+        for at in np.flatnonzero(twice)[:1].tolist():
+            row = int(np.flatnonzero(whose == of_rows[at])[0]) if said else int(rows[at])
+            raise LeakError(
+                f"{dataset.name}: {said}row {row + 1} appears in both {names[sets[before[at]]]} "
+                f"and {names[sets[at]]}"
+            )
+
+
+def check_rows(
+    dataset: Dataset, hospital_count: int, partition: Partition, fractions: Fractions
+) -> None:
+    """Check that there are patients for every set: arithmetic, without a seed.
+
+    Raises:
+        SplitError: There are not.
+    """
+    units = units_of(dataset)
+    count = len(units.labels)
+    left = _table(units, np.arange(count))
+    for (kept_for, ppm), name in zip(_public(fractions), ("global_ppm", "test_ppm"), strict=False):
+        kept = np.flatnonzero(units.reserved == kept_for)
+        wanted = count * ppm // _MILLION
+        taken = _table(units, kept) if len(kept) else _quotas(left, wanted)
+        if kept_for == FOR_G or wanted or len(kept):
+            _check_classes(dataset, name, taken.sum(axis=1))
+        left = left - taken
+    rest = int(left.sum()) - count * fractions.root_ppm // _MILLION
+    if isinstance(partition, BySite):
+        _check_sites(dataset, hospital_count, partition.wards, left.sum(axis=0))
+    elif rest < hospital_count * SAMPLES_MIN:
+        where = "outside G" if not fractions.test_ppm else "outside G and T"
+        whom = "rows" if dataset.patients is None else "patients"
+        raise SplitError(
+            "hospital_count",
+            f"expected at most {rest // SAMPLES_MIN} ({dataset.name} has {rest} {whom} {where}, "
+            f"and each needs {SAMPLES_MIN}), found {hospital_count}",
+        )
+
+
+def hospital_count(dataset: Dataset, fractions: Fractions) -> int | None:
+    """Return for how many hospitals there are patients, few at most; None if each site can be one.
+
+    0 if there are too few for a single one.
+    """
+    if dataset.site_names:
+        with suppress(SplitError):
+            check_rows(dataset, len(dataset.site_names), BySite(), fractions)
+            return None
+    for count in range(PROPOSED_MAX, 0, -1):
+        with suppress(SplitError):
+            check_rows(dataset, count, Iid(), fractions)
+            return count
+    return 0
+
+
+def _check_classes(dataset: Dataset, name: str, counts: Labels) -> None:
+    """Check that a set which all are measured on has every class."""
+    which = "G" if name == "global_ppm" else "T"
+    for label in np.unique(dataset.labels):
+        if counts[label] == 0:
+            raise SplitError(
+                name,
+                f"{which} would have {counts.sum()} of the {len(dataset)} rows of "
+                f"{dataset.name}, and none of class {dataset.class_names[int(label)]!r}; raise it "
+                f"or leave the class out",
+            )
+
+
+def _check_sites(dataset: Dataset, hospital_count: int, wards: int, left: Labels) -> None:
+    """Check that there is a hospital for each site, and that each has patients enough."""
+    names = dataset.site_names
+    if not names:
+        raise SplitError("partition", f"{dataset.name} has no site information")
+    if hospital_count != len(names) * wards:
+        each = "one for each of" if wards == 1 else f"{wards} for each of"
+        raise SplitError(
+            "hospital_count",
+            f"expected {len(names) * wards}, {each} {', '.join(names)}; found {hospital_count}",
+        )
+    for name, count in zip(names, left.tolist(), strict=True):
+        if count < SAMPLES_MIN * wards:
+            raise SplitError(
+                "partition",
+                f"site {name!r} of {dataset.name} has {count} patients outside G and T, fewer than "
+                f"the {SAMPLES_MIN * wards} that it needs; merge it with another under data.merge",
+            )
+
+
+def _check(hospital_count: int, partition: Partition, fractions: Fractions) -> None:
+    if not 1 <= hospital_count <= HOSPITAL_COUNT_MAX:
+        raise SpecError(f"hospital_count is 1 to {HOSPITAL_COUNT_MAX}, not {hospital_count}")
+    for name, value, least in (
+        ("global_ppm", fractions.global_ppm, 1),
+        ("local_ppm", fractions.local_ppm, 1),
+        ("test_ppm", fractions.test_ppm, 0),
+        ("root_ppm", fractions.root_ppm, 0),
+    ):
+        if not least <= value <= FRACTION_MAX_PPM:
+            raise SpecError(f"{name} is {least} to {FRACTION_MAX_PPM} millionths, not {value}")
+    match partition:
+        case Dirichlet(alpha) | Quantity(alpha) if not ALPHA_MIN <= alpha <= ALPHA_MAX:
+            raise SpecError(f"alpha is {ALPHA_MIN} to {ALPHA_MAX}, not {alpha}")
+        case Iid() | Dirichlet() | Quantity() | BySite():
+            pass
+
+
+def _public(fractions: Fractions) -> tuple[tuple[int, int], ...]:
+    """The sets that are no hospital's, in the order in which they are drawn."""
+    return (FOR_G, fractions.global_ppm), (FOR_T, fractions.test_ppm), (-1, fractions.root_ppm)
+
+
+def _public_set(
+    units: PatientGroups,
+    rest: Rows,
+    kept_for: int,
+    ppm: int,
+    generator: np.random.Generator,
+) -> tuple[Rows, Rows]:
+    """Draw one of the sets that are no hospital's; return the drawn and the others."""
+    kept = units.reserved[rest] == kept_for
+    if kept.any():
+        return rest[kept], rest[~kept]
+    free = rest[units.reserved[rest] == 0]
+    count = len(units.labels) * ppm // _MILLION
+    if not count:
+        return rest[:0], rest
+    chosen, _ = _stratified(units, free, count, generator)
+    return chosen, np.setdiff1d(rest, chosen)
+
+
+def _stratified(
+    units: PatientGroups, given: Rows, count: int, generator: np.random.Generator
+) -> tuple[Rows, Rows]:
+    """Draw `count` patients in the proportions of classes and sites; return them and the others.
+
+    Both come back in the order of the data set, so that a set of rows has one digest.
+    """
+    drawn = [given[:0]]
+    for (label, site), quota in np.ndenumerate(_quotas(_table(units, given), count)):
+        alike = given[(units.labels[given] == label) & (units.sites[given] == site)]
+        if len(alike):
+            drawn.append(generator.permutation(alike)[:quota])
+    chosen = np.sort(np.concatenate(drawn))
+    return chosen, np.setdiff1d(given, chosen)
+
+
+def _table(units: PatientGroups, given: Rows) -> Labels:
+    """Count patients by class and site."""
+    counts = np.zeros((units.labels.max() + 1, units.sites.max() + 1), dtype=np.int64)
+    np.add.at(counts, (units.labels[given], units.sites[given]), 1)
+    return counts
+
+
+def _quotas(table: Labels, count: int) -> Labels:
+    """How many of each class and site are drawn: the classes first, so that none is left out."""
+    of_classes = _remainders(table.sum(axis=1), count)
+    return np.stack([_remainders(*each) for each in zip(table, of_classes.tolist(), strict=True)])
+
+
+def _remainders(sizes: Labels, count: int) -> Labels:
+    """Share out a count in proportion to sizes: largest remainders, in integers.
+
+    The shares sum to `count` and never exceed a size.
+    """
+    quotas, remainders = np.divmod(sizes * count, max(1, sizes.sum()))
+    order = np.argsort(-remainders, kind="stable")
+    quotas[order[: count - int(quotas.sum())]] += 1
+    return quotas

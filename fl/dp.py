@@ -1,0 +1,217 @@
+"""Differentially private training, for patients, records or whole hospitals.
+
+For patients and records it is DP-SGD (Abadi et al., "Deep learning with differential privacy",
+2016): each step samples *units*, clips the gradient of each, and adds noise to their sum. A unit is
+one row, or all rows of a patient. For hospitals the whole update is clipped and noised (McMahan et
+al., "Learning differentially private recurrent language models", 2018), here by the hospital
+itself. `fl.accountant` computes the privacy loss.
+"""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import chain
+from typing import Final, Literal
+
+import numpy as np
+import torch
+from torch.nn.functional import cross_entropy
+
+from .data import Samples
+from .data.dataset import Labels
+from .model import ModelSpec, as_tensors, scores, unflatten
+from .net import Net
+from .training.spec import TrainingSpec
+from .update import norm_of
+
+Level = Literal["patient", "record", "hospital"]
+
+_LONGER: Final = 2.0**-40
+"""The probability that noise exceeds `longest`; it is then drawn again."""
+
+
+@dataclass(frozen=True, slots=True)
+class Privacy:
+    """The parameters of differentially private training."""
+
+    level: Level
+    """The unit that is protected."""
+    clip: float
+    """The largest norm of a unit's gradient, or of an update before it is noised."""
+    noise: float
+    """The standard deviation of the noise in each parameter, as a multiple of `clip`."""
+    delta: float
+    """The delta of (epsilon, delta)-differential privacy."""
+    sampling: float = 1.0
+    """The probability that a unit is in a step; 1 for hospitals."""
+    steps: int = 1
+    """How often noise is added in a round."""
+    updates_max: int = 1
+    """The budget: the number of updates that the noise is calibrated for."""
+
+    def longest(self, parameter_count: int) -> float:
+        """The largest norm of a hospital's noised update.
+
+        The norm of n normal numbers is above sqrt(n) + t with a probability below exp(-t^2 / 2).
+        """
+        room = math.sqrt(parameter_count) + math.sqrt(-2 * math.log(_LONGER))
+        return self.clip * (1 + self.noise * room)
+
+
+def step_count(epochs: int, sampling: float) -> int:
+    """Return the steps in which each row is drawn as often, on average, as there are epochs."""
+    return math.ceil(epochs / sampling)
+
+
+def patients_of(samples: Samples) -> Labels:
+    """Number the patients of the rows from 0, int64[n]; without identifiers each row is one."""
+    if samples.patients is None:
+        return np.arange(len(samples), dtype=np.int64)
+    return np.unique(samples.patients, return_inverse=True)[1].astype(np.int64)
+
+
+def train_privately(
+    spec: ModelSpec,
+    base: torch.Tensor,
+    samples: Samples,
+    training: TrainingSpec,
+    privacy: Privacy,
+    generator: np.random.Generator,
+) -> torch.Tensor:
+    """Return the weights after one hospital's noised training, float32[n_params].
+
+    Args:
+        base: The initial weights, float32[n_params].
+        training: Epochs and steps; the size of a batch follows from the sampling.
+        privacy: At the level of patients or records.
+        generator: Draws units and noise; a real hospital must keep it secret.
+
+    Raises:
+        DataError: The samples do not fit this model.
+    """
+    features, labels = as_tensors(spec, samples)
+    units = patients_of(samples) if privacy.level == "patient" else np.arange(len(samples))
+    unit_count = len(np.unique(units))
+    expected = privacy.sampling * unit_count
+    weights, speed = base.clone(), torch.zeros_like(base)
+    for _ in range(privacy.steps):
+        drawn = (generator.random(unit_count) < privacy.sampling)[units]
+        rows = torch.from_numpy(drawn)
+        patients = units[drawn] if privacy.level == "patient" else None
+        total = clipped_sum(spec, weights, features[rows], labels[rows], privacy.clip, patients)
+        noise = torch.from_numpy(generator.standard_normal(len(base), dtype=np.float32))
+        step = (total + noise * (privacy.noise * privacy.clip)) / expected
+        step += training.prox * (weights - base)
+        speed = training.momentum * speed + step
+        weights -= training.learning_rate * speed
+    return weights
+
+
+def clipped_sum(
+    spec: ModelSpec,
+    flat: torch.Tensor,
+    features: torch.Tensor,
+    labels: torch.Tensor,
+    clip: float,
+    patients: Labels | None = None,
+) -> torch.Tensor:
+    """Return the sum of the units' gradients, each scaled down to a norm, float32[n_params].
+
+    The gradient of a row in a linear layer is the product of its error and its input, so its norm
+    is known without computing it (Goodfellow, "Efficient per-example gradient computations", 2015).
+
+    Args:
+        flat: Its weights, float32[n_params].
+        features: float32[n, d].
+        labels: int64[n].
+        clip: The largest norm.
+        patients: int64[n]; rows with the same number are one unit. By default each row is one.
+    """
+    if spec.net is not None:
+        units = np.arange(len(labels)) if patients is None else patients
+        return _one_by_one(spec, spec.net, flat, features, labels, clip, units)
+    values = list(unflatten(spec, flat).values())
+    layers = list(zip(values[0::2], values[1::2], strict=True))
+    inputs = [features]
+    for bias, weight in layers[:-1]:
+        inputs.append(torch.addmm(bias, inputs[-1], weight.t()).relu_())
+    bias, weight = layers[-1]
+    error = torch.softmax(torch.addmm(bias, inputs[-1], weight.t()), 1)
+    error[torch.arange(len(labels)), labels] -= 1
+    errors = [error]
+    for (_, weight), signal in zip(reversed(layers[1:]), reversed(inputs[1:]), strict=True):
+        errors.append(errors[-1] @ weight * (signal > 0))
+    errors.reverse()
+    squares = [
+        _squared_norms(each, error, patients) for each, error in zip(inputs, errors, strict=True)
+    ]
+    shares = clip / torch.stack(squares).sum(0).sqrt().clamp(min=clip)
+    parts = []
+    for each, error in zip(inputs, errors, strict=True):
+        kept = error * shares[:, None]
+        parts += [kept.sum(0), (kept.t() @ each).flatten()]
+    return torch.cat(parts)
+
+
+def _squared_norms(
+    inputs: torch.Tensor, errors: torch.Tensor, patients: Labels | None
+) -> torch.Tensor:
+    """For each row, the squared norm of its unit's gradient in one linear layer, float32[n]."""
+    if patients is None:
+        return (inputs.square().sum(1) + 1) * errors.square().sum(1)
+    found = torch.zeros(len(inputs))
+    for rows in _rows_by_size(patients):
+        # Double precision: the gradients of a patient's rows may nearly cancel.
+        x, e = inputs[rows].double(), errors[rows].double()
+        if rows.shape[1] ** 2 <= x.shape[2] * e.shape[2]:  # Gram matrices take less memory
+            squares = ((x @ x.mT + 1) * (e @ e.mT)).sum((1, 2)).clamp(min=0)
+        else:
+            squares = (e.mT @ x).square().sum((1, 2)) + e.sum(1).square().sum(1)
+        found[rows] = squares.float()[:, None]
+    return found
+
+
+def _rows_by_size(units: Labels) -> Iterator[torch.Tensor]:
+    """Yield the rows of all units of one size together, int64[units, size]."""
+    order = np.argsort(units, kind="stable")
+    _, starts, sizes = np.unique(units[order], return_index=True, return_counts=True)
+    for size in np.unique(sizes):
+        yield torch.from_numpy(order[starts[sizes == size, None] + np.arange(size)])
+
+
+def _one_by_one(
+    spec: ModelSpec,
+    net: Net,
+    flat: torch.Tensor,
+    features: torch.Tensor,
+    labels: torch.Tensor,
+    clip: float,
+    units: Labels,
+) -> torch.Tensor:
+    """`clipped_sum` for any torch module, by autograd and without dropout."""
+    weights = {name: each.requires_grad_() for name, each in unflatten(spec, flat).items()}
+    total = torch.zeros_like(flat)
+    for rows in chain.from_iterable(_rows_by_size(units)):
+        loss = cross_entropy(scores(spec, weights, features[rows]), labels[rows], reduction="sum")
+        found = net.gradients(loss, weights)
+        gradient = torch.cat([each.flatten() for each in found])
+        total += gradient * (clip / gradient.norm().clamp(min=clip))
+    return total
+
+
+def noised(delta: torch.Tensor, privacy: Privacy, generator: np.random.Generator) -> torch.Tensor:
+    """Return a clipped and noised update, float32[n_params].
+
+    Args:
+        delta: The trained update; non-finite values count as zero.
+        privacy: At the level of hospitals.
+        generator: Draws the noise.
+    """
+    kept = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
+    kept = kept * (privacy.clip / max(norm_of(kept), privacy.clip))
+    longest = privacy.longest(len(delta))
+    while True:
+        noise = generator.standard_normal(len(delta)) * (privacy.noise * privacy.clip)
+        found = (kept.double() + torch.from_numpy(noise)).float()
+        if norm_of(found) <= longest:
+            return found

@@ -1,0 +1,174 @@
+"""A trained model together with its preprocessing: it takes patients as they were measured."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+import torch
+from torch import nn
+
+from .data import DEVIATIONS_MAX, Fitted
+from .errors import DataError
+from .readers.missing_values import MissingValues, as_number
+from .readers.rules import ColumnRule
+from .text import formed
+
+_NAN: Final = float("nan")
+_ABSENT: Final = ("", "None", "<NA>", "nan", "NaT")
+"""The missing values of a data frame, as text."""
+
+
+def preprocessing(fitted: Fitted) -> dict[str, Any]:
+    """Return, as JSON values, everything needed to apply a model; see docs/data.md.
+
+    Only categories that the model has a feature for are named: the others are a hospital's secret.
+    """
+    data = fitted.dataset
+    columns: list[dict[str, Any]] = [{"name": name} for name in data.feature_names]
+    for index, rule in data.rules.items():
+        stated = {"missing": sorted(rule.gaps.numbers), "unit": rule.unit, "dates": rule.dates}
+        columns[index] |= {key: value for key, value in stated.items() if value}
+    features: list[dict[str, Any]] = []
+    for made in fitted.columns or ():
+        feature: dict[str, Any] = {"column": made.index}
+        if made.category is not None:
+            names = data.categories[made.index]
+            codes = columns[made.index].setdefault("categories", {})
+            numbers = list(map(as_number, names))
+            code = len(codes) if None in numbers else numbers[made.category]
+            feature["equals"] = codes[names[made.category]] = code
+        elif made.says_missing:
+            feature["is_missing"] = True
+        elif made.instead is not None:
+            feature["impute"] = made.instead
+        features.append(feature)
+    features = features or [{"column": index} for index in range(len(columns))]
+    if fitted.scale is not None:
+        for feature, mean, deviation in zip(features, *fitted.scale, strict=True):
+            feature.update(mean=float(mean), deviation=float(deviation))
+    return {
+        "columns": columns,
+        "classes": list(data.class_names),
+        "image_shape": list(data.image_shape),
+        "divide_by": data.pixel_max,
+        "features": features,
+        "clip": None if fitted.scale is None else DEVIATIONS_MAX,
+    }
+
+
+class Prepared(nn.Module):
+    """Imputes, one-hot encodes and scales measurements, then applies the model.
+
+    The input is float[n, columns], with NaN for a missing value and the code of a category;
+    `tensor` builds it from a data frame. The output is a score per class, float32[n, classes].
+    """
+
+    index: torch.Tensor
+    missing_codes: torch.Tensor
+    category: torch.Tensor
+    impute: torch.Tensor
+    is_missing: torch.Tensor
+    mean: torch.Tensor
+    deviation: torch.Tensor
+
+    def __init__(self, fitted: Fitted, model: nn.Module) -> None:
+        super().__init__()
+        self.preprocessing = preprocessing(fitted)
+        """Every parameter of the preprocessing, as JSON values."""
+        columns, features = self.preprocessing["columns"], self.preprocessing["features"]
+        self.columns: tuple[str, ...] = fitted.dataset.feature_names
+        """The input columns, in order."""
+        self.classes: tuple[str, ...] = fitted.dataset.class_names
+        """The class of each score."""
+        self.categories: Mapping[str, Mapping[str, float]] = {
+            each["name"]: each["categories"] for each in columns if "categories" in each
+        }
+        """The code of each category, by column. Numeric categories are their own codes."""
+        self.model = model
+        """The trained model, which takes preprocessed features."""
+        self._rules = fitted.dataset.rules
+        codes = [columns[each["column"]].get("missing", []) for each in features]
+        most = max(1, *map(len, codes))
+        padded = [[*each, *[_NAN] * (most - len(each))] for each in codes]
+        self._keep("missing_codes", padded, torch.float32)
+        self._keep("index", [each["column"] for each in features], torch.int64)
+        self._keep("category", [each.get("equals", _NAN) for each in features])
+        self._keep("impute", [each.get("impute", each.get("mean", _NAN)) for each in features])
+        self._keep("is_missing", ["is_missing" in each for each in features], torch.bool)
+        self._keep("mean", [each.get("mean", 0.0) for each in features])
+        self._keep("deviation", [each.get("deviation", 1.0) for each in features])
+
+    def _keep(self, name: str, values: Any, kind: torch.dtype = torch.float64) -> None:
+        self.register_buffer(name, torch.as_tensor(values, dtype=kind))
+
+    def forward(self, measured: torch.Tensor) -> torch.Tensor:
+        """Return the scores of patients as they were measured.
+
+        Raises:
+            DataError: The number of columns is wrong.
+        """
+        shape = self.preprocessing["image_shape"]
+        if measured.ndim == 4 and list(measured.shape[1:]) != shape:
+            measured = measured.movedim(-1, 1)  # colours last, as in MedMNIST
+        if measured.ndim < 2 or measured.flatten(1).shape[1] != len(self.columns):
+            found = list(measured.shape)
+            raise DataError(f"expected input [n, {len(self.columns)}], found {found}")
+        values = measured.flatten(1).index_select(1, self.index)
+        declared = (values.to(torch.float32).unsqueeze(2) == self.missing_codes).any(2)
+        missing = torch.isnan(values) | declared
+        one_hot = (values == self.category.to(values.dtype)).to(torch.float64)
+        values = values.to(torch.float64) / self.preprocessing["divide_by"]
+        values = torch.where(missing, self.impute, values)
+        values = torch.where(torch.isnan(self.category), values, one_hot)
+        values = torch.where(self.is_missing, missing.to(torch.float64), values)
+        features = ((values - self.mean) / self.deviation).to(torch.float32)
+        if (clip := self.preprocessing["clip"]) is not None:
+            features = features.clamp(-clip, clip)
+        scores: torch.Tensor = self.model(features)
+        return scores
+
+    def tensor(self, frame: Mapping[str, Iterable[Any]]) -> torch.Tensor:
+        """Return the input for a data frame, whose cells are read like the training data.
+
+        Raises:
+            DataError: A column is missing, or a cell of a numeric column is not a number.
+        """
+        names = {formed(str(name)): name for name in frame}
+        found = []
+        for index, name in enumerate(self.columns):
+            if name not in names:
+                raise DataError(f"the frame has no column {name!r}, which the model needs")
+            cells = list(frame[names[name]])
+            if name in self.categories:
+                found.append([_code(self.categories[name], cell) for cell in cells])
+            else:
+                rule = self._rules.get(index, ColumnRule(MissingValues(())))
+                found.append(_numbers(name, cells, rule))
+        return torch.tensor(found, dtype=torch.float64).T
+
+
+def _code(codes: Mapping[str, float], cell: object) -> float:
+    number = as_number(_text(cell))  # pandas turns 1 into 1.0 in a column with missing values
+    other = _NAN if number is None else codes.get(str(number), _NAN)
+    return codes.get(formed(str(cell)), other)
+
+
+def _text(cell: object) -> str:
+    return str(int(cell)) if isinstance(cell, bool | np.bool_) else formed(str(cell))
+
+
+def _numbers(name: str, cells: list[Any], rule: ColumnRule) -> list[float]:
+    import pyarrow as arrow
+
+    from .readers.measurements import measured
+    from .readers.parquet import typed_table
+
+    texts = arrow.array(map(_text, cells), arrow.string())
+    table = typed_table(Path("frame"), arrow.table({name: texts}))
+    if not any(isinstance(cell, str) for cell in cells):
+        table = replace(table, decimal=".")
+    rule = replace(rule, gaps=MissingValues((*rule.gaps.texts, *_ABSENT)))
+    values: list[float] = measured(table, name, rule, lambda: ".").tolist()
+    return values

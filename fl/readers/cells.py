@@ -1,0 +1,61 @@
+"""Converts the cells of a column to names, indices and integers."""
+
+from collections.abc import Mapping
+
+import numpy as np
+import pyarrow as arrow
+import pyarrow.compute as compute
+
+from .buffers import mask_array, to_numpy
+from .missing_values import NUMBER_CHARACTERS_MAX, MissingValues
+from .names import Codes, Names
+from .table import Column, Truths, filled, is_text
+
+
+def names_in(column: Column, gaps: MissingValues) -> Names:
+    """Return the names in a column; an empty cell has none."""
+    coded = filled(as_text(column)).dictionary_encode()
+    words = coded.dictionary.to_pylist()
+    absent = [not word or word in gaps for word in words]
+    places = np.cumsum(~np.array(absent, dtype=np.bool_)) - 1
+    places[absent] = -1
+    codes = places[to_numpy(coded.indices, np.int32)] if words else np.zeros(0)
+    return Names(
+        codes.astype(np.int64),
+        tuple(word for word, is_absent in zip(words, absent, strict=True) if not is_absent),
+        tuple(word for word, is_absent in zip(words, absent, strict=True) if is_absent),
+    )
+
+
+def words_in(column: Column, rows: Truths) -> Mapping[str, int]:
+    """Return the frequency of each text in some rows."""
+    counted = filled(as_text(column.filter(mask_array(rows)))).value_counts()
+    return {each["values"].as_py(): each["counts"].as_py() for each in counted}
+
+
+def whole_numbers(column: Column) -> Codes | None:
+    """Return a column in which each cell is a whole number of few digits; None if it is none."""
+    try:
+        found = compute.cast(column, arrow.int64())
+    except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError):
+        return None
+    if found.null_count or not len(found):
+        return None
+    numbers: Codes = to_numpy(found, np.int64)
+    return numbers if np.abs(numbers).max() < 10**NUMBER_CHARACTERS_MAX else None
+
+
+def text_at(column: Column, row: int) -> str:
+    """Return a cell as a person writes it."""
+    return str(as_text(column[row : row + 1])[0].as_py() or "")
+
+
+def as_text(column: Column) -> Column:
+    """Return cells as a person writes them: a truth is 1 or 0, and 3.0 is 3."""
+    if is_text(column):
+        return column
+    if arrow.types.is_boolean(column.type):
+        column = column.cast(arrow.int8())
+    if arrow.types.is_floating(column.type):
+        column = compute.if_else(compute.is_nan(column), None, column)
+    return column.cast(arrow.string())

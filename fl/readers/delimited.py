@@ -1,0 +1,224 @@
+"""Reads text files delimited by commas, semicolons, tabs or bars.
+
+Arrow reads regular files. The slower module `csv` reads the others, and finds the line numbers for
+error messages.
+"""
+
+import csv
+import io
+import re
+from array import array
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cache
+from itertools import chain, islice
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+import pyarrow as arrow
+from pyarrow import csv as arrow_csv
+
+from ..errors import DataError
+from .buffers import text_array
+from .encodings import as_utf8
+from .files import read_bytes
+from .header import ROWS_ABOVE_MAX, Row, header_of, name_in, read_header
+from .non_data_rows import tidied
+from .rules import Sign
+from .table import ROW_COUNT_MAX, Column, Table, in_form
+
+_SEPARATORS: Final = (",", ";", "\t", "|")
+_STATED: Final = re.compile(rb'"?sep=(.)"?[;,\t|]*\r?\n')
+"""The line by which Excel knows the separator."""
+_ROWS_AT_ONCE: Final = 20_000
+
+LineOf = Callable[[int], int]
+
+
+def read_delimited(
+    path: Path,
+    label: str,
+    names: Sequence[str] = (),
+    *,
+    encoding: str | None = None,
+    decimal: Sign | None = None,
+) -> Table:
+    """Read a text file.
+
+    The `label` column, if given, identifies header and separator. `names` are the columns of a file
+    without a header. `encoding` and `decimal` are those that the scenario declares.
+
+    Raises:
+        DataError: One sentence with the file and the line of the first problem.
+    """
+    data = as_utf8(path, read_bytes(path), encoding)
+    stated = _STATED.match(data)
+    start, line = (stated.end(), 1) if stated else (0, 0)
+    separators = (stated.group(1).decode(),) if stated else _SEPARATORS
+    body = _best_split([_Body(path, data, start, line, each) for each in separators], label)
+    remarks: tuple[str, ...] = ()
+    header_line = 0
+    if not names:
+        head = body.head()
+        names, last, remarks = read_header(path, head, label)
+        header_line = head[last].line
+        if len(names) == 1 and len(names[0].split()) > 2:
+            raise DataError(
+                f"{path}, line {header_line}: found one column; separate the cells by commas, "
+                f"semicolons or tabs"
+            )
+        body = _Body(path, data, head[last].end, header_line, body.separator)
+    found, columns, line_of = body.read(tuple(names))
+    table = Table(
+        path=path,
+        names=found,
+        columns=tuple(map(in_form, columns)),
+        line_of=line_of,
+        rows=np.arange(len(columns[0])),
+        header_line=header_line,
+        decimal=decimal,
+        separator=body.separator,
+        remarks=remarks,
+    )
+    return tidied(table)
+
+
+@dataclass(frozen=True, slots=True)
+class _Body:
+    """The rows of a file from some place on."""
+
+    path: Path
+    data: bytes
+    """The whole file, in UTF-8."""
+    start: int
+    """Where the first of these rows begins, in bytes."""
+    line: int
+    """The number of lines above."""
+    separator: str
+
+    def rows(self) -> Iterator[Row]:
+        """Yield the rows that are not blank.
+
+        Raises:
+            DataError: The quotes of one do not fit.
+        """
+        end, text = self.start, io.BytesIO(self.data)
+        text.seek(self.start)
+
+        def lines() -> Iterator[str]:
+            nonlocal end
+            for line in io.TextIOWrapper(text, "utf-8", newline=""):
+                end += len(line.encode())
+                yield line
+
+        reader = csv.reader(lines(), strict=True, delimiter=self.separator)
+        try:
+            for cells in reader:
+                if any(map(str.strip, cells)) or len(cells) > 1:
+                    yield Row(self.line + reader.line_num, end, cells)
+        except csv.Error as error:
+            raise DataError(
+                f"{self.path}, line {self.line + reader.line_num}: not CSV ({error}); correct the "
+                f"quotes or line ends"
+            ) from error
+
+    def head(self) -> list[Row]:
+        """Return the first rows, as far as they can be read."""
+        found: list[Row] = []
+        with suppress(DataError):
+            for row in islice(self.rows(), ROWS_ABOVE_MAX):
+                found.append(row)  # noqa: PERF402 (what was read before a fault is kept)
+        return found
+
+    def read(self, names: tuple[str, ...]) -> tuple[tuple[str, ...], Sequence[Column], LineOf]:
+        """Return the columns as text, their names, and how the line of a row is found."""
+        columns = self._regular(len(names))
+        if columns is None:
+            return self._irregular(names)
+        self._check_length(len(columns[0]))
+        unfinished = not self.data.endswith(b"\n")
+        if self.data.count(b"\n", self.start) + unfinished == len(columns[0]):
+            return names, columns, lambda row: self.line + row + 1
+
+        @cache
+        def lines() -> list[int]:
+            return [row.line for row in self.rows()]
+
+        return names, columns, lambda row: lines()[row]
+
+    def _check_length(self, row_count: int) -> None:
+        if row_count > ROW_COUNT_MAX:
+            raise DataError(f"{self.path}: more than {ROW_COUNT_MAX} rows; use fewer")
+
+    def _regular(self, width: int) -> Sequence[Column] | None:
+        """Return the columns as Arrow reads them; None where a row is no plain one."""
+        quotes = self.data.find(b'"', self.start) >= 0
+        if quotes and self.data.count(b'"', self.start) % 2:
+            return None  # Arrow would read the rest of the file as one cell
+        between = re.escape(self.separator.encode()) + rb'\r\n"'
+        if quotes and re.compile(rb'[^%b]"[^%b]' % (between, between)).search(
+            self.data, self.start
+        ):
+            return None  # a quote inside a cell, which Arrow would pass over
+        names = [str(column) for column in range(width)]
+        body = arrow.BufferReader(arrow.py_buffer(self.data).slice(self.start))
+        try:
+            table = arrow_csv.read_csv(
+                body,
+                arrow_csv.ReadOptions(use_threads=False, column_names=names),
+                arrow_csv.ParseOptions(delimiter=self.separator, newlines_in_values=quotes),
+                arrow_csv.ConvertOptions(column_types=dict.fromkeys(names, arrow.string())),
+            )
+        except arrow.ArrowInvalid:
+            return None
+        return [each.combine_chunks() for each in table.columns]
+
+    def _irregular(
+        self, names: tuple[str, ...]
+    ) -> tuple[tuple[str, ...], Sequence[Column], LineOf]:
+        """The same row by row: cells may be missing at the end of rows that hold no data."""
+        rows, lines, blocks = self.rows(), array("q"), []
+        width = len(names)
+        if self.data.startswith(b'"1"' + self.separator.encode(), self.start):
+            first = next(rows)
+            if len(first.cells) == width + 1:
+                names, width = ("", *names), width + 1  # R leaves out the name of its row numbers
+            rows = chain((first,), rows)
+        while block := list(islice(rows, _ROWS_AT_ONCE)):
+            lines.extend(row.line for row in block)
+            self._check_length(len(lines))
+            cells = [self._fitted(row, width) for row in block]
+            blocks.append([text_array(each) for each in zip(*cells, strict=True)])
+        if not blocks:
+            return names, [text_array([])] * width, lines.__getitem__
+        columns = [arrow.concat_arrays(each) for each in zip(*blocks, strict=True)]
+        return names, columns, lines.__getitem__
+
+    def _fitted(self, row: Row, width: int) -> Sequence[str]:
+        """Return as many cells as there are columns, if no more and no fewer hold something."""
+        cells = row.cells
+        filled = sum(map(bool, map(str.strip, cells)))
+        if len(cells) < width and filled <= 1 < width - 1:
+            return [*cells, *[""] * (width - len(cells))]  # a note, or a line of separators
+        if len(cells) < width or any(map(str.strip, cells[width:])):
+            where = f"{self.path}, line {row.line}"
+            found = f"{len(cells)} cells where the header has {width} columns"
+            raise DataError(f"{where}: {found}; add or remove cells")
+        return cells[:width]
+
+
+def _best_split(bodies: Sequence[_Body], label: str) -> _Body:
+    """Choose the separator that yields the label column, or else the most columns."""
+
+    def fit(body: _Body) -> tuple[bool, int]:
+        head = body.head()
+        cells = head[header_of(head, label)].cells
+        return bool(label) and label in map(name_in, cells), len(cells)
+
+    readable = [body for body in bodies if body.head()]
+    if not readable:
+        next(bodies[0].rows(), None)  # raises if the quotes are at fault
+        raise DataError(f"{bodies[0].path}: the file is empty; give it a header row and data rows")
+    return max(readable, key=fit)

@@ -1,0 +1,131 @@
+"""Finds the header row of a table, below any preamble."""
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import accumulate, zip_longest
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from ..errors import DataError
+from ..text import formed, unescaped_cell
+from .missing_values import as_number
+from .table import COLUMN_COUNT_MAX
+
+ROWS_ABOVE_MAX: Final = 50
+"""Among how many rows the names are looked for."""
+
+_DIGITS: Final = re.compile(r"[+\-\u2212]?[.,' ]*\d[\d.,' ]*([eE][+-]?\d+)?%?", re.ASCII)
+
+
+class Row(NamedTuple):
+    """A row of a file that is not blank."""
+
+    line: int
+    """The number of its (last) line."""
+    end: int
+    """Where the next one begins, in bytes; 0 where the file is no text."""
+    cells: Sequence[str]
+    """Its cells."""
+
+
+def looks_like_number(cell: str) -> bool:
+    """Whether a cell may be a number, however it is written."""
+    return bool(_DIGITS.fullmatch(cell))
+
+
+def header_of(rows: Sequence[Row], label: str) -> int:
+    """Return which of the first rows holds the names of the columns.
+
+    It is the first that has the label column. If none has, or if it is not known, it is the first
+    that names nearly every column.
+    """
+    beginning = rows[:ROWS_ABOVE_MAX]
+    most = max(len(_filled(row)) for row in beginning)
+    with_label = [index for index, row in enumerate(beginning) if label in _filled(row)]
+    if with_label:  # a legend above the table may name the label too
+        wide = (index for index in with_label if 2 * len(_filled(beginning[index])) > most)
+        return next(wide, with_label[0])
+    for index, row in enumerate(beginning):
+        cells = _filled(row)
+        alone = max(Counter(cells).values(), default=0) == 1
+        if alone and len(cells) >= most - 1 and not any(map(looks_like_number, cells)):
+            return index
+    return 0
+
+
+class Header(NamedTuple):
+    """The header of a table."""
+
+    names: tuple[str, ...]
+    """One per column; empty for a column without a name."""
+    last: int
+    """The index of its last row."""
+    remarks: tuple[str, ...]
+    """Remarks on skipped or joined lines."""
+
+
+def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:
+    """Find the header among the first rows; two rows are joined where one does not name all.
+
+    Raises:
+        DataError: There is no header, there are too many columns, or a name appears twice.
+    """
+    first = last = header_of(rows, label)
+    names = tuple(map(name_in, rows[first].cells))
+    remarks = []
+    if not _names_all(names, rows[first + 1 :]):
+        for upper in (first, first - 1):
+            if upper >= 0 and (joined := _joined(rows[upper:])):
+                names, first, last = joined, upper, upper + 1
+                remarks.append(f"lines {rows[first].line} and {rows[last].line} form the header")
+                break
+    if first:
+        remarks.append(f"the lines above the header in line {rows[first].line} are skipped")
+    _check_names(f"{path}, line {rows[last].line}", names, label)
+    return Header(names, last, tuple(remarks))
+
+
+def _names_all(names: Sequence[str], below: Sequence[Row]) -> bool:
+    """Whether each column with data has its own name; the first may be an unnamed index."""
+    used = {index for row in below for index, cell in enumerate(row.cells) if cell.strip()}
+    needed = [name for index, name in enumerate(names) if index and index in used]
+    return all(needed) and len(set(needed)) == len(needed)
+
+
+def _joined(rows: Sequence[Row]) -> tuple[str, ...]:
+    """Return the names that the first two rows give together; none if they are no header."""
+    has_numbers = [any(map(looks_like_number, _filled(row))) for row in rows[:3]]
+    if has_numbers != [False, False, True] or len(_filled(rows[0])) < 2:
+        return ()
+    pairs = list(zip_longest(*(map(name_in, row.cells) for row in rows[:2]), fillvalue=""))
+    uppers = [upper for upper, _ in pairs]
+    groups: Iterator[str] = accumulate(uppers, lambda left, own: own or left)  # merged cells
+    counts = Counter(lower for _, lower in pairs if lower)
+    names = tuple(
+        f"{group} {lower}".strip() if counts[lower] > 1 else lower or upper
+        for (upper, lower), group in zip(pairs, groups, strict=True)
+    )
+    return names if _names_all(names, rows[2:]) else ()
+
+
+def _check_names(where: str, names: Sequence[str], label: str) -> None:
+    numbers = [name for name in names if looks_like_number(name)]
+    values = [as_number(name) or 0 for name in numbers]
+    is_scale = values in (sorted(set(values)), sorted(set(values), reverse=True))  # years, say
+    if 2 * len(numbers) > len(names) and not is_scale and not (label and label in names):
+        raise DataError(f"{where}: expected column names, found numbers; add a header row")
+    if len(names) > COLUMN_COUNT_MAX:
+        raise DataError(f"{where}: {len(names)} columns; give at most {COLUMN_COUNT_MAX}")
+    for name, count in Counter(names).items():
+        if name and count > 1:
+            raise DataError(f"{where}: column {name!r} appears twice; rename one of the two")
+
+
+def name_in(cell: str) -> str:
+    """Return the name of a column that a cell holds, on one line."""
+    return formed(" ".join(filter(None, map(str.strip, unescaped_cell(cell).splitlines()))))
+
+
+def _filled(row: Row) -> list[str]:
+    return [name for name in map(name_in, row.cells) if name]

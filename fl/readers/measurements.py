@@ -1,0 +1,232 @@
+"""Parses the cells of a column as measurements, by the scenario's declarations."""
+
+import re
+from collections.abc import Callable, Collection
+from decimal import Decimal
+from typing import Final, NoReturn
+
+import numpy as np
+import pyarrow as arrow
+import pyarrow.compute as compute
+
+from ..errors import DataError
+from ..text import shown
+from .buffers import mask_array, text_array, to_numpy
+from .dates import days_of, is_time, looks_like_date, orders_of
+from .missing_values import MissingValues, is_usual
+from .numbers import Floats, Numbers, numbers_of
+from .rules import ColumnRule, Sign
+from .table import Column, Table, Truths, is_text, truths
+
+_INFINITE: Final = frozenset({"inf", "infinity"})
+_LIMIT: Final = r"^[<>≤≥]=?\s*"
+_WITH_UNIT: Final = re.compile(r"([+-]?[\d.,]*\d)\s*([^\d\s.,;:/-][^\d]{0,19}[23]?)")
+_QUANTITY: Final = re.compile(r"[<>≤≥=~≈(+\-\u2212$€£ ]*\d[\d.,' ]*(?![\d.,' ])(\D{1,20}[23]?)?")
+"""A number, perhaps with a limit, a unit or a sign in an unusual place."""
+_ACCOUNTING_MINUS: Final = re.compile(r"\([\d.,]+\)|[\d.,]+-")
+CODES_MAX: Final = 10
+"""Up to this many distinct values, `1a` and `<50` may be names of categories."""
+_FLOAT32_MAX: Final = float(np.finfo(np.float32).max)
+
+
+def measured(
+    table: Table, name: str, rule: ColumnRule, elsewhere: Callable[[], Sign | None]
+) -> Floats:
+    """Return a column as numbers, float64[n]; NaN where a value is missing.
+
+    `elsewhere` is the decimal separator that the other columns show.
+
+    Raises:
+        DataError: A cell is neither a number nor declared to be missing.
+    """
+    column = table.cells(name)
+    if not is_text(column):
+        return _typed(table, name, rule)
+    missing = truths(compute.is_in(column, text_array(rule.gaps.texts)))
+    cells = column
+    if missing.any():
+        cells = compute.if_else(mask_array(missing), arrow.nulls(len(column), column.type), column)
+    if rule.limits:
+        cells = compute.replace_substring_regex(cells, _LIMIT, "")
+    if rule.unit is not None:
+        unit = rf"(?i)\s*{re.escape(rule.unit)}$"
+        cells = compute.replace_substring_regex(cells, unit, "")
+    if rule.dates is not None:
+        values = days_of(cells, rule.dates)
+        found = Numbers(values, ~np.isnan(values), np.zeros_like(missing))
+    else:
+        found = numbers_of(cells, table.decimal, elsewhere)
+    odd = ~missing & ~found.read
+    if odd.any():
+        _refuse(table, name, column, odd, found, rule)
+    if rule.dates is None:
+        _check_held(table, name, cells, found.values)
+    return _without(found.values, rule.gaps)
+
+
+def _typed(table: Table, name: str, rule: ColumnRule) -> Floats:
+    """The same of cells that the file gives as numbers, truths or times."""
+    column = table.cells(name)
+    if column.null_count == len(column):
+        values = np.full(len(column), np.nan)
+    elif is_time(column):
+        if rule.dates is None:
+            row = int(np.flatnonzero(truths(column.is_valid()))[0])
+            text = str(column[row].as_py())
+            raise DataError(f"{table.at(row, name)}: {_of_date(text, name, ['year-first'])}")
+        values = days_of(column, rule.dates)
+    elif rule.dates is not None:
+        raise DataError(
+            f"{table.path}, column {name!r}: contains numbers, not dates; format its cells as "
+            "dates, or remove it from data.columns.dates"
+        )
+    else:
+        try:
+            values = to_numpy(column, np.float64)
+        except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError) as error:
+            raise DataError(f"{table.path}, column {name!r}: {error}; drop the column") from None
+    missing = np.isnan(values)
+    if missing.any() and not {"", "nan", "NaN"} & rule.gaps.texts:
+        refuse_missing(table.at(int(np.flatnonzero(missing)[0]), name), "")
+    if (large := np.abs(values) > _FLOAT32_MAX).any():
+        row = int(np.flatnonzero(large)[0])
+        raise DataError(f"{table.at(row, name)}: {values[row]} is too large for a 32-bit float")
+    if arrow.types.is_float32(column.type):  # which has no exact -9.9
+        with np.errstate(over="ignore"):
+            declared = np.array(list(rule.gaps.numbers)).astype(np.float32)
+        return np.where(np.isin(values, declared), np.nan, values)
+    return _without(values, rule.gaps)
+
+
+def _without(values: Floats, gaps: MissingValues) -> Floats:
+    """Return the values without the numbers that stand for a missing one."""
+    if not gaps.numbers:
+        return values
+    return np.where(np.isin(values, list(gaps.numbers)), np.nan, values)
+
+
+def _refuse(
+    table: Table, name: str, column: Column, odd: Truths, found: Numbers, rule: ColumnRule
+) -> NoReturn:
+    """Say of the first cell that is no number what it is, and what to do."""
+    rows = np.flatnonzero(odd)
+    row, text = int(rows[0]), str(column[int(rows[0])].as_py())
+    where = table.at(row, name)
+    if is_usual(text):
+        refuse_missing(where, text)
+    texts = [str(each) for each in column.filter(mask_array(odd)).unique()[:1000].to_pylist()]
+    orders = orders_of([each for each in texts if not is_usual(each)])
+    if rule.dates is not None:
+        remedy = f"try data.columns.dates: {{{name}: {' or '.join(orders)}}}"
+        raise DataError(
+            f"{where}: {shown(text)} is not a {rule.dates} date with a four-digit year; "
+            f"{remedy if orders else 'correct the cell'}"
+        )
+    if text.lower().lstrip("+-") in _INFINITE:
+        raise DataError(f"{where}: {shown(text)} is infinite; give a finite number")
+    if found.unclear[row]:
+        raise DataError(
+            f'{where}: {unclear(text)}; set the decimal separator: data.decimal: "." or ","'
+        )
+    many = f" ({len(rows)} of {len(odd)} cells are not numbers)" if len(rows) > 1 else ""
+    if orders:
+        raise DataError(f"{where}: {_of_date(text, name, list(orders))}")
+    if looks_like_date(text):
+        raise DataError(
+            f"{where}: {shown(text)} looks like a date; drop the column under data.columns.drop, "
+            f"or write all its dates as 2024-01-31 and list it under data.columns.dates"
+        )
+    if _ACCOUNTING_MINUS.fullmatch(text):
+        raise DataError(
+            f"{where}: {shown(text)} is not a number{many}; write a negative one as "
+            f"-{text.strip('()-')}"
+        )
+    if found.read.sum() < len(rows) and not are_measurements(column.unique()[:1000].to_pylist()):
+        raise DataError(
+            f"{where}: {shown(text)} is not a number{many}; list the column under "
+            f"data.columns.categories or data.columns.drop"
+        )
+    if rule.unit is not None and unit_of(text):
+        raise DataError(f"{where}: {shown(text)} is not in {rule.unit}{many}; convert it")
+    if not rule.limits and re.match(_LIMIT + r"[\d.,]", text):
+        number = re.sub(_LIMIT, "", text)
+        raise DataError(
+            f"{where}: {shown(text)} is a detection limit{many}; to read it as {number}, list "
+            f"the column under data.columns.limits"
+        )
+    if unit := unit_of(re.sub(_LIMIT, "", text)):
+        raise DataError(
+            f"{where}: {shown(text)} is not a number{many}; if it has a unit, set "
+            f"data.columns.units: {{{name}: {unit if unit.isalpha() else repr(unit)}}}, or "
+            "correct the cell"
+        )
+    raise DataError(
+        f"{where}: {shown(text)} is not a number{many}; correct the cell, or add it to "
+        "data.missing.values if it marks a missing value"
+    )
+
+
+def are_measurements(texts: Collection[str]) -> bool:
+    """Whether the distinct texts of a column are quantities rather than names of categories."""
+    known = [text for text in texts if not is_usual(text)]
+    quantities = list(filter(_QUANTITY.fullmatch, known))
+    has_decimals = any(re.match(r"[+-]?\d+[.,]\d", text) for text in quantities)
+    return 2 * len(quantities) > len(known) and (has_decimals or len(quantities) > CODES_MAX)
+
+
+def typed_numbers(column: Column) -> Floats:
+    """Return cells that have types as numbers, float64[n]; NaN where one holds none."""
+    try:
+        values: Floats = to_numpy(column, np.float64)
+    except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError):
+        return np.full(len(column), np.nan)
+    return np.where(np.isfinite(values), values, np.nan)
+
+
+def unclear(text: str) -> str:
+    """Say which two numbers a text may be."""
+    one, other = text.replace(",", "."), text.replace(",", "").replace(".", "")
+    return f"{shown(text)} may be {one} or {other}"
+
+
+def unit_of(text: str) -> str:
+    """Return the unit after a number; empty if it is no number with a unit."""
+    found = _WITH_UNIT.fullmatch(text)
+    return found.group(2).strip() if found else ""
+
+
+def _of_date(text: str, name: str, orders: list[str]) -> str:
+    order = " or ".join(orders)
+    return (
+        f"{shown(text)} is a date; drop the column under data.columns.drop, or read it as a number "
+        f"of days: data.columns.dates: {{{name}: {order}}}"
+    )
+
+
+def refuse_missing(where: str, text: str) -> NoReturn:
+    """Say that a value is missing, and how it is declared."""
+    found = f"the value is missing ({shown(text)})" if text else "the cell is empty"
+    raise DataError(f'{where}: {found}; add "{text}" to data.missing.values to have it imputed')
+
+
+def _check_held(table: Table, name: str, cells: Column, values: Floats) -> None:
+    """Check that no digits of a number are lost.
+
+    Raises:
+        DataError: A number is too large, too small, or has too many digits.
+    """
+
+    def refuse(row: int, problem: str) -> NoReturn:
+        raise DataError(f"{table.at(row, name)}: {shown(str(cells[row].as_py()))} {problem}")
+
+    size = np.abs(values)
+    for row in np.flatnonzero(size > _FLOAT32_MAX)[:1].tolist():
+        refuse(row, "is too large for a 32-bit float; rescale it")
+    zeros = np.flatnonzero(size == 0)
+    digits = compute.match_substring_regex(cells.filter(mask_array(size == 0)), "^[^eE]*[1-9]")
+    for row in zeros[truths(digits)][:1].tolist():
+        refuse(row, "is too small for a 64-bit float; rescale it")
+    for row in np.flatnonzero(size >= 2**53).tolist():
+        text = str(cells[row].as_py())
+        if re.fullmatch(r"[+-]?\d+", text, re.ASCII) and Decimal(text) != values[row]:
+            refuse(row, "has more digits than a 64-bit float; round it or drop the column")

@@ -1,0 +1,158 @@
+"""Skips rows and columns that are not data: row labels, units, totals and footnotes.
+
+Empty rows and empty unnamed columns are dropped silently. Everything else that is skipped is listed
+in the remarks of the table.
+"""
+
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from ..errors import DataError
+from ..text import folded, shown
+from .cells import as_text, text_at, whole_numbers
+from .header import looks_like_number
+from .missing_values import is_usual
+from .table import Column, Table, Truths, equals, is_text, truths
+
+_TOTALS: Final = re.compile(
+    r"(grand |sub|column )?(totals?|sums?|means?|average|avg|median|std|sd|count|min|max|all"
+    r"|overall|summe|gesamt\w*|insgesamt|mittelwert|somme|moyenne|médiane|suma|media|totale|totaal"
+    r"|gemiddelde|итого|всего|σύνολο|合計|合计|总计)"
+    r"( général| patients| sites| rows)?\s*(:.*|\(.*)?"
+)
+"""The first cell of a summary row, as `fl.text.folded` gives it."""
+_FOOTER_ROWS_MAX: Final = 10
+_SAMPLE: Final = 100
+"""Rows that decide whether a column is numeric."""
+
+_GENERATED_NAME: Final = re.compile(r"Unnamed: \d+(\.\d+)?|\.\.\.\d+|__index_level_\d+__")
+"""The names that pandas, readr and Arrow give to a column without one."""
+_RESET_INDEX: Final = ("index", "level_0")
+"""The names that `DataFrame.reset_index` gives to the old index."""
+_VALUE: Final = re.compile(r"[<>≤≥]=?\s*\d|\d[\d.,]*\s*[^\W\d]")
+"""The start of a measurement such as `<0.1` or `73 kg`; the unit `10^9/l` does not match."""
+
+
+def tidied(table: Table) -> Table:
+    """Return a table without the rows and columns that are not data.
+
+    Raises:
+        DataError: A column with data has no name.
+    """
+    table = _without_empty_rows(table)
+    kept, remarks = np.ones(len(table), dtype=np.bool_), list(table.remarks)
+    for row, what in _rows_without_data(table):
+        kept[row] = False
+        remarks.append(f"{table.place(row)} contains {what} and is skipped")
+    return with_index(_without_unnamed(replace(table.keep(kept), remarks=tuple(remarks))))
+
+
+def with_index(table: Table) -> Table:
+    """Mark the leading columns that an earlier export made of the index of a data frame."""
+    index = list(table.index)
+    for name, column in zip(table.names, table.columns, strict=True):
+        generated = _GENERATED_NAME.fullmatch(name) and _labels_rows(column)
+        if not (generated or (name in _RESET_INDEX and _counts_rows(column))):
+            break
+        index.append(name)
+    return replace(table, index=tuple(dict.fromkeys(index)))
+
+
+def _without_empty_rows(table: Table) -> Table:
+    empty: Truths = np.ones(len(table), dtype=np.bool_)
+    for column in table.columns:
+        empty &= _is_empty(column)
+        if not empty.any():
+            return table
+    return table.keep(~empty)
+
+
+def _without_unnamed(table: Table) -> Table:
+    """Drop unnamed columns that are empty, and leading ones that label the rows."""
+    kept: dict[str, Column] = {}
+    remarks = list(table.remarks)
+    for number, (name, column) in enumerate(zip(table.names, table.columns, strict=True), 1):
+        if (not name or _GENERATED_NAME.fullmatch(name)) and _is_empty(column).all():
+            continue
+        if name:
+            kept[name] = column
+        elif not kept and _labels_rows(column):
+            remarks.append(f"column {number} has no name, labels the rows and is skipped")
+        else:
+            where = f"{table.path}, line {table.header_line}"
+            raise DataError(f"{where}: column {number} has no name; name it in the header")
+    return replace(table, names=tuple(kept), columns=tuple(kept.values()), remarks=tuple(remarks))
+
+
+def _labels_rows(column: Column) -> bool:
+    """Whether a column may be an index: whole numbers or text, but no decimals."""
+    return whole_numbers(column) is not None or not _is_numeric(as_text(column))
+
+
+def _counts_rows(column: Column) -> bool:
+    """Whether a column holds row numbers: all different, or rising as in concatenated frames."""
+    numbers = whole_numbers(column)
+    if numbers is None or numbers.min() < 0:
+        return False
+    return len(np.unique(numbers)) == len(numbers) or (np.diff(numbers) > 0).mean() > 0.9
+
+
+def _rows_without_data(table: Table) -> Iterator[tuple[int, str]]:
+    """Yield the rows that hold no data, and what they hold."""
+    if len(table) < 3 or not table.header_line:
+        return
+    named = next(filter(None, table.names), "")
+    if is_text(first := table.cells(named)):
+        for again in np.flatnonzero(equals(first, named)).tolist():
+            if _cells(table, again) == list(table.names):
+                yield again, "the header again"
+    if _begins_with_units(table):
+        yield 0, "no numbers (units?)"
+    for row in range(len(table) - 1, max(2, len(table) - _FOOTER_ROWS_MAX), -1):
+        filled = [(index, cell) for index, cell in enumerate(_cells(table, row)) if cell]
+        words = [(index, cell) for index, cell in filled if not looks_like_number(cell)]
+        if not words or _repeats(table.columns[words[0][0]], word := words[0][1]):
+            return  # "Average" is a category where other rows have it too
+        others = (_repeats(table.columns[at], cell) for at, cell in words[1:] if not is_usual(cell))
+        if words[0] == filled[0] and _TOTALS.fullmatch(folded(word)) and not any(others):
+            yield row, f"totals ({shown(word)})"
+        elif len(filled) == 1 and len(table.columns) > 2:
+            yield row, f"a note ({shown(word)})"
+        else:
+            return
+
+
+def _begins_with_units(table: Table) -> bool:
+    """Whether the first row has words above the numbers, and no value that other rows have."""
+    cells = zip(table.columns, _cells(table, 0), strict=True)
+    filled = [(column, cell) for column, cell in cells if not is_usual(cell)]
+    if any(looks_like_number(cell) or _VALUE.match(cell) for _, cell in filled):
+        return False
+    if any(_repeats(column, cell) for column, cell in filled):
+        return False
+    return not filled or any(_is_numeric(column) for column, _ in filled)
+
+
+def _is_numeric(column: Column) -> bool:
+    """Whether a column of text holds mostly numbers below its first row."""
+    if not is_text(column):
+        return False
+    seen = [cell for cell in column[1:_SAMPLE].to_pylist() if cell and not is_usual(cell)]
+    return bool(seen) and sum(map(looks_like_number, seen)) > 0.8 * len(seen)
+
+
+def _repeats(column: Column, cell: str) -> bool:
+    return bool(equals(as_text(column), cell).sum() > 1)
+
+
+def _cells(table: Table, row: int) -> list[str]:
+    return [text_at(column, row) for column in table.columns]
+
+
+def _is_empty(column: Column) -> Truths:
+    missing = truths(column.is_null())
+    return missing | equals(column, "") if is_text(column) else missing

@@ -1,0 +1,107 @@
+"""Reading a Parquet file: the types that it states, and which columns are the index of a frame."""
+
+import json
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow as arrow
+from pyarrow import parquet
+
+from ..errors import DataError
+from ..text import formed
+from .files import FILE_BYTES_MAX
+from .non_data_rows import with_index
+from .table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, in_form, is_text
+
+
+def read_parquet(path: Path) -> Table:
+    """Read a Parquet file; a row's number takes the place of its line.
+
+    Raises:
+        DataError: It cannot be read, is too large, or has a column of no single values.
+    """
+    try:
+        with parquet.ParquetFile(path) as file:
+            _check_size(path, file.metadata)
+            found = file.read(use_threads=False)
+    except (OSError, arrow.ArrowException) as error:
+        reason = str(error).partition("\n")[0]
+        raise DataError(f"{path}: not a readable Parquet file ({reason}); write it again") from None
+    return typed_table(path, found)
+
+
+def typed_table(path: Path, found: Any) -> Table:
+    """Convert a `pyarrow.Table`, using its pandas metadata on the index.
+
+    Raises:
+        DataError: A name stands there twice, or a column holds lists or the like.
+    """
+    names = tuple(map(formed, found.column_names))
+    columns = []
+    for name, column in zip(names, found.columns, strict=True):
+        if not name or names.count(name) > 1:
+            what = f"column {name!r} appears twice" if name else "a column has no name"
+            raise DataError(f"{path}: {what}; rename it")
+        columns.append(_plain(path, name, column.combine_chunks()))
+    index, categories = (set(map(formed, each)) for each in _said_by_pandas(found.schema))
+    table = Table(
+        path=path,
+        names=names,
+        columns=tuple(columns),
+        line_of=lambda row: row + 1,
+        rows=np.arange(found.num_rows),
+        header_line=0,
+        decimal=None,
+        index=tuple(name for name in names if name in index),
+        categories=frozenset(
+            {formed(each.name) for each in found.schema if arrow.types.is_dictionary(each.type)}
+            | categories
+        ),
+    )
+    return with_index(table)
+
+
+def _said_by_pandas(schema: Any) -> tuple[list[str], list[str]]:
+    """Return the columns that hold the index of a frame, and those that are categories there.
+
+    An index that only counts is kept as no column.
+    """
+    with suppress(ValueError, KeyError, TypeError):
+        said = json.loads((schema.metadata or {})[b"pandas"])
+        index = [each for each in said["index_columns"] if isinstance(each, str)]
+        columns = [each for each in said["columns"] if each["pandas_type"] == "categorical"]
+        return index, [str(each["field_name"]) for each in columns]
+    return [], []
+
+
+def _plain(path: Path, name: str, column: Column) -> Column:
+    """Return a column as text, numbers, truths or times."""
+    kind = column.type
+    if arrow.types.is_dictionary(kind):
+        column = column.dictionary_decode()
+        kind = column.type
+    if arrow.types.is_null(kind):
+        return column.cast(arrow.string())
+    if is_text(column) or str(kind) == "string_view":
+        return in_form(column.cast(arrow.string()))
+    if arrow.types.is_decimal(kind) or arrow.types.is_float16(kind):
+        return column.cast(arrow.float64())
+    if arrow.types.is_primitive(kind):
+        return column
+    raise DataError(f"{path}, column {name!r}: contains {kind}, not single values; remove it")
+
+
+def _check_size(path: Path, stated: Any) -> None:
+    """Refuse a file by what its footer says, before it is unpacked."""
+    groups = map(stated.row_group, range(stated.num_row_groups))
+    row_count, column_count = stated.num_rows, stated.num_columns
+    size_bytes = sum(group.total_byte_size for group in groups)
+    for found, limit, what in (
+        (row_count, ROW_COUNT_MAX, "rows"),
+        (column_count, COLUMN_COUNT_MAX, "columns"),
+        (size_bytes, FILE_BYTES_MAX, "bytes"),
+    ):
+        if found > limit:
+            raise DataError(f"{path}: {found} {what}, over the limit of {limit}; use fewer")

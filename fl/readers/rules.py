@@ -1,0 +1,28 @@
+"""A scenario's declarations about the cells of a column."""
+
+from dataclasses import dataclass
+from typing import Final, Literal
+
+from .missing_values import MissingValues
+
+Sign = Literal[".", ","]
+"""A decimal separator."""
+
+Order = Literal["year-first", "day-first", "month-first"]
+"""How the parts of a date follow each other."""
+
+ORDERS: Final[tuple[Order, ...]] = ("year-first", "day-first", "month-first")
+
+
+@dataclass(frozen=True, slots=True)
+class ColumnRule:
+    """How the cells of a column are read as numbers."""
+
+    gaps: MissingValues
+    """The texts for a missing value."""
+    limits: bool = False
+    """Whether `<0.1` is read as 0.1, and `>100` as 100."""
+    unit: str | None = None
+    """The unit that may follow a number."""
+    dates: Order | None = None
+    """The order of the parts of a date, if the column holds dates."""

@@ -1,0 +1,146 @@
+"""Reading the one sheet of an Excel workbook that holds the table."""
+
+import warnings
+import zipfile
+import zlib
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from datetime import datetime
+from itertools import islice, zip_longest
+from pathlib import Path
+from typing import Any, Final
+from xml.etree.ElementTree import ParseError
+
+import numpy as np
+import openpyxl
+import pyarrow as arrow
+from openpyxl.utils.exceptions import InvalidFileException
+
+from ..errors import DataError
+from ..text import listed
+from .files import FILE_BYTES_MAX
+from .header import ROWS_ABOVE_MAX, Row, name_in, read_header
+from .non_data_rows import tidied
+from .rules import Sign
+from .table import Column, Table, in_form
+
+_ROWS_MIN: Final = 10
+"""Rows of a sheet that holds a table, where nothing else tells it from notes."""
+
+_DAMAGED: Final = (
+    *(zipfile.BadZipFile, zlib.error, EOFError, RuntimeError),
+    *(InvalidFileException, ParseError, LookupError, TypeError, ValueError),
+)
+"""The errors of zipfile and openpyxl for a damaged file."""
+
+Cells = Sequence[Any]
+
+
+def read_workbook(path: Path, label: str, decimal: Sign | None = None) -> Table:
+    """Read a workbook; numbers, booleans and dates keep their types.
+
+    The `label` column, if given, identifies the sheet. `decimal` is the declared separator for
+    numbers saved as text.
+
+    Raises:
+        DataError: It is no workbook, or several of its sheets may be meant.
+    """
+    try:
+        with zipfile.ZipFile(path) as archive:
+            size_bytes = sum(each.file_size for each in archive.infolist())
+        if size_bytes > FILE_BYTES_MAX:
+            raise DataError(
+                f"{path}: {size_bytes} bytes unpacked, over the limit of {FILE_BYTES_MAX}; save it "
+                f"as CSV"
+            )
+        # openpyxl warns about styles that it does not support.
+        with warnings.catch_warnings(action="ignore"), path.open("rb") as file:
+            book = openpyxl.load_workbook(file, read_only=True, data_only=True)
+            visible = (sheet for sheet in book.worksheets if sheet.sheet_state == "visible")
+            sheets = {sheet.title: list(_rows(sheet)) for sheet in visible}
+    except _DAMAGED as error:
+        raise DataError(f"{path}: not a readable workbook ({error}); save it as CSV") from None
+    except OSError as error:
+        reason = (error.strerror or str(error)).lower()
+        raise DataError(f"{path}: cannot be read ({reason}); name a readable data file") from None
+    title = _chosen(path, sheets, label)
+    return _table(path, sheets[title], label, decimal)
+
+
+def _rows(sheet: Any) -> Iterable[tuple[int, Cells]]:
+    """Yield the rows of a sheet that hold something, each with its number."""
+    sheet.reset_dimensions()  # some programs state a wrong size, which would cut off rows
+    for line, cells in enumerate(sheet.iter_rows(values_only=True), 1):
+        filled = [number for number, cell in enumerate(cells, 1) if cell is not None]
+        if filled:
+            yield line, cells[: filled[-1]]
+
+
+def _chosen(path: Path, sheets: Mapping[str, Sequence[tuple[int, Cells]]], label: str) -> str:
+    """Return the sheet with the label, or else the only one that is long enough for a table."""
+    filled = [title for title, rows in sheets.items() if rows]
+    if not filled:
+        raise DataError(f"{path}: every sheet is empty; give one a header row and data rows")
+    with_label = [title for title in filled if _names(sheets[title], label)]
+    long = [title for title in filled if len(sheets[title]) > _ROWS_MIN]
+    for found in (with_label, long, filled):
+        if len(found) == 1:
+            return found[0]
+        if found:
+            raise DataError(
+                f"{path}: the sheets {listed(found)} may contain the table; keep one of them, or "
+                "save it as CSV"
+            )
+    raise AssertionError(path)
+
+
+def _names(rows: Sequence[tuple[int, Cells]], label: str) -> bool:
+    """Whether a sheet begins with a row that has the label column."""
+    return bool(label) and any(
+        name_in(str(cell)) == label for _, cells in rows[:ROWS_ABOVE_MAX] for cell in cells
+    )
+
+
+def _table(
+    path: Path, rows: Sequence[tuple[int, Cells]], label: str, decimal: Sign | None
+) -> Table:
+    columns = list(zip_longest(*(cells for _, cells in rows)))
+    beginning = [
+        Row(line, 0, [_written(column[index]) for column in columns])
+        for index, (line, _) in enumerate(islice(rows, ROWS_ABOVE_MAX))
+    ]
+    names, last, remarks = read_header(path, beginning, label)
+    lines = [line for line, _ in rows[last + 1 :]]
+    return tidied(
+        Table(
+            path=path,
+            names=names,
+            columns=tuple(_column(cells[last + 1 :]) for cells in columns),
+            line_of=lines.__getitem__,
+            rows=np.arange(len(lines)),
+            header_line=beginning[last].line,
+            decimal=decimal,
+            remarks=remarks,
+        )
+    )
+
+
+def _column(cells: Cells) -> Column:
+    """Return cells by their type if they have one, else as text."""
+    kinds = {type(cell) for cell in cells if cell is not None}
+    if kinds in ({int}, {float}, {int, float}, {bool}, {datetime}):
+        with suppress(arrow.ArrowInvalid, OverflowError):
+            return arrow.array(cells)
+    return in_form(arrow.array(map(_written, cells), arrow.string()))
+
+
+def _written(cell: Any) -> str:
+    """Return a cell as text in which a number can mean one thing only."""
+    if cell is None:
+        return ""
+    if isinstance(cell, bool):
+        return str(int(cell))
+    if isinstance(cell, float):
+        text = repr(cell)
+        return f"{text}0" if len(text.partition(".")[2]) == 3 else text  # 1.234 is not 1234
+    return str(cell)

@@ -1,0 +1,126 @@
+"""Data files with detached seals: their rows, and which of them were changed."""
+
+import json
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.encoding import encode
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.keys.signature import PrivateKey, PublicKey
+from tclearn.crypto.merkle import leaf_hash
+
+from ..data.arrays import read_arrays
+from ..errors import SealError
+from ..readers.files import read_bytes
+from ..readers.suffixes import ARRAYS_SUFFIX, suffix_of
+from .seals import ALGORITHM, Seal, changed_rows, sealed
+
+SEAL_SUFFIX: Final = ".seal.json"
+"""The suffix of the seal, which is stored next to its file."""
+NAMED_ROWS_MAX: Final = 5
+"""The most changed rows that a message names."""
+
+
+@dataclass(frozen=True, slots=True)
+class Leaf:
+    """One row of a file."""
+
+    name: str
+    """Its location, for messages."""
+    value: Digest
+    """Its leaf hash."""
+
+
+def leaves(path: Path) -> Iterator[Leaf]:
+    """Yield the leaves of a seal: each row of each array, or each line of a text.
+
+    Raises:
+        DataError: The file cannot be read.
+    """
+    if suffix_of(path) != ARRAYS_SUFFIX:
+        for number, line in enumerate(read_bytes(path).splitlines(keepends=True), 1):
+            yield Leaf(f"line {number}", leaf_hash(line))
+        return
+    for name, values in sorted(read_arrays(path).items()):
+        yield Leaf(f"the form of {name}", leaf_hash(encode([name, values.dtype.str, values.shape])))
+        for number, row in enumerate(np.atleast_1d(values)):
+            yield Leaf(f"{name}[{number}]", leaf_hash(np.ascontiguousarray(row).tobytes()))
+
+
+def seal_file(path: Path, key: PrivateKey) -> bytes:
+    """Return the seal of a file.
+
+    Raises:
+        DataError: It cannot be read.
+    """
+    seal = sealed([leaf.value for leaf in leaves(path)], key)
+    said = {"leaves": [each.hex() for each in seal.leaves], "signature": seal.signature.hex()}
+    return json.dumps(said).encode() + b"\n"
+
+
+def changes(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
+    """Return the rows of a file that have changed since it was sealed.
+
+    Raises:
+        DataError: A file cannot be read.
+        SealError: The seal is malformed or not the signer's, or rows are missing.
+    """
+    found = list(leaves(path))
+    changed = changed_rows(_read_seal(seal), [leaf.value for leaf in found], signer)
+    return tuple(found[row].name for row in changed)
+
+
+def check_sealed(path: Path, signer: str) -> None:
+    """Check that a file is unchanged since the signer sealed it, before training on it.
+
+    Args:
+        path: The file; its seal is stored next to it.
+        signer: The public key in hexadecimal.
+
+    Raises:
+        DataError: A file cannot be read.
+        SealError: It was changed, or the seal is not that of the signer.
+    """
+    changed = changes(path, seal_of(path), public_key(signer))
+    if changed:
+        raise SealError(f"{path} has changed since it was sealed: {in_words(changed)}")
+
+
+def in_words(changed: tuple[str, ...]) -> str:
+    """Name rows for a message, the first of them if they are many."""
+    more = len(changed) - NAMED_ROWS_MAX
+    return ", ".join(changed[:NAMED_ROWS_MAX]) + (f" and {more} more" if more > 0 else "")
+
+
+def seal_of(path: Path) -> Path:
+    """The path of a file's seal."""
+    return path.with_name(path.name + SEAL_SUFFIX)
+
+
+def public_key(text: str) -> PublicKey:
+    """Read the public key of a signer.
+
+    Raises:
+        SealError: The text is not a public key.
+    """
+    try:
+        return PublicKey(ALGORITHM, bytes.fromhex(text))
+    except (ValueError, SignatureError):
+        raise SealError(
+            "expected the 64 hexadecimal digits of a signer that tclearn data seal printed, found "
+            f"{text[:64]!r}"
+        ) from None
+
+
+def _read_seal(path: Path) -> Seal:
+    try:
+        said = json.loads(read_bytes(path))
+        rows = tuple(Digest(bytes.fromhex(each)) for each in said["leaves"])
+        return Seal(rows, bytes.fromhex(said["signature"]))
+    except (ValueError, KeyError, TypeError, RecursionError):
+        raise SealError(f"{path} is not a tclearn seal") from None

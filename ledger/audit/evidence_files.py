@@ -1,0 +1,104 @@
+"""Verifies the files in ``evidence/``, each against the chain that it names.
+
+Any member can put files there. Files that prove nothing are only counted.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from ..errors import Violation
+from ..evidence.files import EVIDENCE_SIZE_MAX, Evidence, chain_of, decode_evidence, slot_of
+from ..evidence.verify import check_evidence
+from ..storage.durability import read_regular
+from .chains import Chains
+from .finding import EvidenceSource, RecordedFault
+from .onchain_evidence import FaultOnChain
+
+EVIDENCE_FOLDER: Final = "evidence"
+"""The folder of files that `tclearn evidence` verifies."""
+EVIDENCE_FILES_MAX: Final = 1000
+"""The most evidence files that are verified, in the order of their names; others do not count."""
+EVIDENCE_BYTES_MAX: Final = 1024 * 1024 * 1024
+"""The most bytes of all files that are read."""
+
+
+@dataclass(slots=True)
+class KeptEvidence:
+    """The evidence files of a run, and the results of verifying them."""
+
+    run: Path
+    """The run."""
+    unread: int = 0
+    """Files that were not checked: too many, too large, or unreadable."""
+    empty: int = 0
+    """Files that prove nothing on any chain of the run."""
+
+    def judge(self, chains: Chains) -> Iterator[FaultOnChain]:
+        """Yield the faults that the files prove."""
+        judged = size = 0
+        for path in self._paths():
+            try:
+                size += path.stat().st_size
+                if judged >= EVIDENCE_FILES_MAX or size > EVIDENCE_BYTES_MAX:
+                    self.unread += 1
+                    continue
+                evidence = decode_evidence(read_regular(path, EVIDENCE_SIZE_MAX))
+            except OSError:
+                self.unread += 1
+                continue
+            except Violation:
+                self.empty += 1
+                continue
+            judged += 1
+            found = _rulings(evidence, str(path.relative_to(self.run)), chains)
+            self.empty += found is None
+            yield from found or ()
+
+    @property
+    def doubts(self) -> Iterator[str]:
+        """The files that were not checked, in sentences."""
+        if self.unread:
+            files = "1 file" if self.unread == 1 else f"{self.unread} files"
+            yield (
+                f"{files} in {EVIDENCE_FOLDER}/ could not be read, or came after the first"
+                f" {EVIDENCE_FILES_MAX}. Evidence in them was not checked."
+            )
+
+    @property
+    def notes(self) -> Iterator[str]:
+        """The files that were ignored, in sentences."""
+        if self.empty:
+            files = "1 file proves" if self.empty == 1 else f"{self.empty} files prove"
+            yield f"{files} nothing in {EVIDENCE_FOLDER}/."
+
+    def _paths(self) -> list[Path]:
+        try:
+            return sorted((self.run / EVIDENCE_FOLDER).glob("*.cbor"), key=_by_name)
+        except OSError:
+            self.unread += 1
+            return []
+
+
+def _by_name(path: Path) -> tuple[bool, str]:
+    """Sort files with a run's own names first; a stray copy has another name."""
+    return re.fullmatch(r"[a-z0-9-]+", path.stem) is None, path.stem
+
+
+def _rulings(evidence: Evidence, file: str, chains: Chains) -> Sequence[FaultOnChain] | None:
+    """The convictions by a file on its own chain; None if it proves nothing."""
+    chain = chains.found.get(chain_of(evidence))
+    if chain is None:
+        return None
+    for history in chain.histories(slot_of(evidence)):
+        with suppress(Violation):
+            found = check_evidence(evidence, chain.genesis, history)
+            where = found.slot, file, chain.reference.name, EvidenceSource.FILE
+            return [
+                FaultOnChain(chain.chain_id, RecordedFault(node, found.code, *where))
+                for node in found.culprits
+            ]
+    return None

@@ -1,0 +1,134 @@
+"""Convictions by evidence blocks.
+
+A quorum signs the content of such a block, but not the name of its evidence file. The block is
+therefore checked against every file that a replica names for it, and a wrong file clears no
+culprit. If the file is missing, the block convicts only a hospital that trusts the signing quorum.
+"""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+
+from ..errors import BlobError, Violation
+from ..evidence.verify import check_exhibit
+from ..format.block import Block, RecordType
+from ..format.notice import EvidenceNotice
+from ..membership import Membership
+from ..storage.blobs import BlobStore
+from .finding import EvidenceSource, RecordedFault
+from .replica import ReplicaAudit
+
+Report = Callable[[str, int, Digest, str, str], None]
+"""Receives code, height, file name, expected and found value."""
+
+
+@dataclass(slots=True)
+class _Record:
+    """An evidence notice that a quorum has signed, with the data needed to verify it."""
+
+    notice: EvidenceNotice
+    height: int
+    accepted: bool
+    genesis: Block
+    history: tuple[Membership, ...]
+    replica: str
+    exhibits: dict[Digest, bool] = field(default_factory=dict)
+    """The files that replicas name for it, and whether they must be in this run."""
+    convinced: set[NodeId] = field(default_factory=set)
+    """The culprits that trust the quorum."""
+
+
+@dataclass(frozen=True, slots=True)
+class FaultOnChain:
+    """A fault that a block proves."""
+
+    chain_id: Digest
+    """The chain that contains the block."""
+    recorded: RecordedFault
+    """The culprit and the location."""
+
+    @property
+    def node(self) -> NodeId:
+        """The culprit."""
+        return self.recorded.node
+
+
+class EvidenceRecords:
+    """Collects the evidence blocks of all replicas, and verifies them."""
+
+    def __init__(self) -> None:
+        self._records: dict[tuple[Digest, Digest], _Record] = {}
+
+    def hear(self, replica: ReplicaAudit, block: Block, *, is_copy: bool = False) -> None:
+        """Add a replica's block at the current height.
+
+        Args:
+            is_copy: Whether the replica was kept elsewhere, together with its files.
+        """
+        core, exhibit, keys = block.core, block.seal.exhibit, replica.keys
+        if not isinstance(core.body, EvidenceNotice) or exhibit is None or not keys.speaks:
+            return
+        place = keys.chain_id, replica.core_hash(core.height)
+        if place not in self._records:
+            accepted = core.type is RecordType.EVIDENCE
+            judged_by = keys.genesis, keys.history, replica.name
+            self._records[place] = _Record(core.body, core.height, accepted, *judged_by)
+        record = self._records[place]
+        record.exhibits[exhibit] = record.exhibits.get(exhibit, False) or not is_copy
+        record.convinced |= {node for node in core.body.culprits if keys.convinces(node)}
+
+    @property
+    def named(self) -> frozenset[Digest]:
+        """The files that the replicas of the run name."""
+        exhibits = (each.exhibits.items() for each in self._records.values())
+        return frozenset(name for each in exhibits for name, is_ours in each if is_ours)
+
+    def judge(self, root: Path, store: BlobStore, report: Report) -> Iterator[FaultOnChain]:
+        """Yield the faults that the blocks prove.
+
+        Args:
+            root: The run; files are named relative to it.
+            store: The store of the evidence files.
+            report: Receives the findings about them.
+        """
+        for (chain_id, _), record in self._records.items():
+            found = _shown(record, store, report)
+            if found is None or not record.accepted:
+                continue
+            name, proof = found
+            code, file = record.notice.misconduct.name, str(store.path(name).relative_to(root))
+            for node in record.notice.culprits:
+                if proof is EvidenceSource.RECORD or node in record.convinced:
+                    told = RecordedFault(node, code, record.height, file, record.replica, proof)
+                    yield FaultOnChain(chain_id, told)
+
+
+def _shown(
+    record: _Record, store: BlobStore, report: Report
+) -> tuple[Digest, EvidenceSource] | None:
+    """The file that proves a block's claim, or else an unreadable one that might have."""
+    shown: Digest | None = None
+    gone: Digest | None = None
+    for name, is_ours in record.exhibits.items():
+        told = report if is_ours else _ignore
+        try:
+            file = store.get(name)
+            if record.accepted:
+                check_exhibit(file, record.notice, record.genesis, record.history)
+                shown = shown or name
+        except BlobError as error:
+            gone = gone or name
+            code = "BLOB_UNREADABLE" if store.path(name).exists() else "BLOB_MISSING"
+            told(code, record.height, name, "the file of evidence", str(error))
+        except Violation as violation:
+            told("BAD_EXHIBIT", record.height, name, violation.expected, violation.found)
+    if shown is not None:
+        return shown, EvidenceSource.RECORD
+    return None if gone is None else (gone, EvidenceSource.WORD)
+
+
+def _ignore(*_: object) -> None:
+    """Report nothing about a file that is kept elsewhere."""

@@ -1,0 +1,330 @@
+"""Verifies evidence of misconduct from signatures and the genesis alone.
+
+`ledger.evidence.files` defines the files. Verification needs the genesis and any membership changes
+before the slot, and no trust in the sender. Evidence shows something that a correct node never
+does, such as signing contradictory statements (`consensus.proofs.forensics`) or an update with an
+invalid proof. It cannot show an omission.
+
+Source: docs/ledger-format.md, evidence; `consensus.proofs.certificate` for what a certificate is.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from tclearn.consensus.proofs.certificate import decided_quorum
+from tclearn.consensus.proofs.forensics import contradiction
+from tclearn.consensus.statements import Statement, claimed_quorum_set, kind_of, statement_body
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.encoding import Value
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+
+from .. import chain
+from ..errors import Violation
+from ..format.block import Block, core_hash
+from ..format.genesis import KEYS_FROM_SEED
+from ..format.norm import check_committed, check_update_proof
+from ..format.notice import EvidenceNotice, Misconduct
+from ..format.seal import check_vote_kind
+from ..membership import Membership, deciding, founding, names
+from ..seal_verification import (
+    SealContext,
+    check_possessions,
+    check_votes,
+    signature_check,
+    votes_of,
+)
+from ..signatures import SignatureCheck, check_all
+from .describe import describe, short
+from .files import (
+    Equivocation,
+    Evidence,
+    FalseProof,
+    FalseRowCount,
+    ForkEvidence,
+    Opening,
+    SignedUpdate,
+    TwoUpdates,
+    attested,
+    decode_evidence,
+    encode_evidence,
+    evidence_subject,
+    misconduct_of,
+    slot_of,
+)
+from .opening import convicted
+
+__all__ = [
+    "Equivocation",
+    "Evidence",
+    "FalseProof",
+    "FalseRowCount",
+    "ForkEvidence",
+    "SignedUpdate",
+    "TwoUpdates",
+    "decode_evidence",
+    "encode_evidence",
+    "evidence_subject",
+]
+
+_SEED_KEYS = (
+    ". All keys of this chain derive from the scenario's seed, so its operator could have forged"
+    " these signatures"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Conviction:
+    """The result of verifying evidence."""
+
+    misconduct: Misconduct
+    """The kind of misconduct."""
+    slot: int
+    """The slot in which it happened."""
+    culprits: tuple[NodeId, ...]
+    """The culprits, sorted; empty if the genesis has two disjoint quorums."""
+    explanation: str
+    """The signers and their statements, in words."""
+    apart: bool = False
+    """For a fork: whether no node voted on both sides."""
+
+    @property
+    def code(self) -> str:
+        """Its finding code in the audit."""
+        if self.misconduct is Misconduct.FORK and self.apart:
+            return "FORK_CONFIG_NO_INTERSECTION"
+        return self.misconduct.name
+
+
+def notice_of(
+    evidence: Evidence, genesis: Block, history: Sequence[Membership] = ()
+) -> EvidenceNotice:
+    """The notice that records evidence on the chain.
+
+    Raises:
+        Violation: As `check_evidence`, which also describes the arguments.
+    """
+    conviction = check_evidence(evidence, genesis, history)
+    subject = evidence_subject(evidence)
+    return EvidenceNotice(conviction.misconduct, conviction.culprits, subject)
+
+
+def check_exhibit(
+    file: bytes, notice: EvidenceNotice, genesis: Block, history: Sequence[Membership] = ()
+) -> None:
+    """Check that an evidence file proves the claim of a notice.
+
+    Args:
+        genesis: See `check_evidence`.
+        history: See `check_evidence`.
+
+    Raises:
+        Violation: It does not.
+    """
+    shown = notice_of(decode_evidence(file), genesis, history)
+    if shown != notice:
+        expected = f"evidence against {names(notice.culprits)} of {short(notice.subject)}"
+        found = f"against {names(shown.culprits)} of {short(shown.subject)}"
+        raise Violation("BAD_EXHIBIT", expected, found)
+
+
+def check_evidence(
+    evidence: Evidence, genesis: Block, history: Sequence[Membership] = ()
+) -> Conviction:
+    """Verify evidence against the genesis of its chain and the changes of members.
+
+    Args:
+        evidence: Untrusted input.
+        genesis: The genesis block, from a source that the caller trusts.
+        history: The membership history, if the caller has the chain; by default the founders.
+
+    Raises:
+        Violation: It proves nothing; the error names the rule, and the expected and found values.
+    """
+    court = _court(genesis, history, slot_of(evidence))
+    if isinstance(evidence, Opening):
+        culprit, why = convicted(evidence, court.genesis, court.chain_id, court.members)
+        explanation = f"in slot {slot_of(evidence)} {why}{_reservation(court)}"
+        return Conviction(misconduct_of(evidence), slot_of(evidence), (culprit,), explanation)
+    match evidence:
+        case Equivocation():
+            return _check_equivocation(evidence, court)
+        case ForkEvidence():
+            return _check_fork(evidence, court)
+        case FalseProof():
+            return _check_false_proof(evidence, court)
+        case FalseRowCount():
+            return _check_false_count(evidence, court)
+        case TwoUpdates():
+            return _check_two_updates(evidence, court)
+
+
+def _court(block: Block, history: Sequence[Membership], slot: int) -> SealContext:
+    """The members of the slot in question, with the founders' proofs of possession verified."""
+    value = core_hash(block.core)
+    genesis = chain.start(block, value).genesis
+    # A key convicts a node only if the node has proven possession of it.
+    check_all(check_possessions(block.seal.possessions, genesis.nodes, genesis.run))
+    return SealContext(genesis, value, None, deciding(history or (founding(genesis),), slot))
+
+
+def _reservation(court: SealContext) -> str:
+    """The caveat that ends every explanation if the keys are not secret."""
+    return _SEED_KEYS if court.genesis.keys == KEYS_FROM_SEED else ""
+
+
+def _check_equivocation(evidence: Equivocation, court: SealContext) -> Conviction:
+    first, second = evidence.first, evidence.second
+    node, slot = first.node, first.statement.slot
+    _check_same("BAD_CHAIN", "chain", court.chain_id.hex(), evidence.chain_id.hex())
+    _check_same("TWO_NODES", "a second statement of", node, second.node)
+    _check_same("TWO_SLOTS", "a second statement of slot", str(slot), str(second.statement.slot))
+    kinds = [kind_of(signed.statement) for signed in (first, second)]
+    # Compare the signed content, not its encoding: one signature must not convict.
+    if _said(first.statement) == _said(second.statement):
+        raise Violation("SAME_STATEMENT", f"two {kinds[0]}s that differ", "the same one twice")
+    why = contradiction(first.statement, second.statement)
+    if why is None:
+        found = f"a {kinds[0]} and a {kinds[1]} that are consistent"
+        raise Violation("NO_CONTRADICTION", f"two contradictory statements by {node}", found)
+    for signed in (first, second):
+        _check_signed(signed, court)
+    return Conviction(
+        Misconduct.EQUIVOCATION,
+        slot,
+        (node,),
+        f"{node} signed two contradictory statements in slot {slot} ({why}):"
+        f" {describe(first.statement)}; and {describe(second.statement)}{_reservation(court)}",
+    )
+
+
+def _said(statement: Statement) -> Value:
+    """The content of a statement that a node's signature covers, in one slot of one chain."""
+    return [claimed_quorum_set(statement), *statement_body(statement)]
+
+
+def _check_fork(evidence: ForkEvidence, court: SealContext) -> Conviction:
+    cores = (evidence.first.core, evidence.second.core)
+    slot = cores[0].slot
+    for core in cores:
+        _check_same("BAD_CHAIN", "chain", court.chain_id.hex(), core.chain.hex())
+        _check_same("BAD_SLOT", "a block of height", str(core.slot), str(core.height))
+    _check_same("TWO_SLOTS", "a second block of slot", str(slot), str(cores[1].slot))
+    values = [core_hash(core) for core in cores]
+    if values[0] == values[1]:
+        raise Violation("SAME_BLOCK", "two blocks that differ", f"{values[0].hex()} twice")
+    blocks = (evidence.first, evidence.second)
+    votes = [
+        _check_certificate(block, value, court) for block, value in zip(blocks, values, strict=True)
+    ]
+    culprits = double_voters(*votes)
+    decided = f"slot {slot} was decided twice, for {short(values[0])} and for {short(values[1])}: "
+    both = sorted(votes[0].keys() & votes[1].keys())
+    if culprits:
+        verdict = f"{names(culprits)} voted for both, and a correct node votes once in a slot"
+    elif both:
+        verdict = (
+            f"{names(both)} committed both in different views, which a correct node may; the view "
+            "changes between them identify the faulty nodes"
+        )
+    else:
+        quorums = [decided_quorum(each, court.members.quorum_sets) for each in votes]
+        verdict = (
+            f"{names(quorums[0])} and {names(quorums[1])} are disjoint quorums of the genesis, so "
+            "all nodes may be honest"
+        )
+    return Conviction(
+        Misconduct.FORK, slot, culprits, decided + verdict + _reservation(court), apart=not both
+    )
+
+
+def double_voters(
+    first: Mapping[NodeId, Statement], second: Mapping[NodeId, Statement]
+) -> tuple[NodeId, ...]:
+    """The nodes that voted for both values in a way that a correct node never does, sorted."""
+    return tuple(
+        node
+        for node in sorted(first.keys() & second.keys())
+        if contradiction(first[node], second[node]) is not None
+    )
+
+
+def _check_certificate(block: Block, value: Digest, court: SealContext) -> dict[NodeId, Statement]:
+    """The votes of a block by node; they must contain a quorum, and all must verify."""
+    for seal in block.seal.votes:
+        check_vote_kind(seal, court.genesis.protocol)
+    check_all(check_votes(block, value, court, "BAD_SIGNATURE"))
+    return votes_of(block, value, court)
+
+
+def _check_update_signed(evidence: SignedUpdate, court: SealContext) -> None:
+    """Check that the author of an update signed it on this chain."""
+    _check_same("BAD_CHAIN", "chain", court.chain_id.hex(), evidence.chain_id.hex())
+    author = evidence.entry.author
+    key = court.members.nodes.get(author)
+    if key is None:
+        raise Violation("UNKNOWN_SIGNER", f"one of {names(court.members.nodes)}", author)
+    signed = attested(evidence)
+    place = (author, key, signed.label, signed.fields)
+    check_all([SignatureCheck("BAD_SIGNATURE", *place, evidence.signature)])
+
+
+def _check_false_count(evidence: FalseRowCount, court: SealContext) -> Conviction:
+    entry, slot = evidence.entry, evidence.slot
+    author, claimed = entry.author, entry.sample_count
+    committed = court.genesis.row_counts.get(author)
+    if committed is None:
+        raise Violation("NO_CONTRADICTION", "an author that has committed to its rows", author)
+    if claimed <= committed:
+        raise Violation("NO_CONTRADICTION", f"more than {committed} rows", str(claimed))
+    _check_update_signed(evidence, court)
+    why = f"that claims {claimed} rows, but committed to {committed}"
+    explanation = f"{author} signed an update in slot {slot} {why}{_reservation(court)}"
+    return Conviction(Misconduct.ROWS, slot, (author,), explanation)
+
+
+def _check_two_updates(evidence: TwoUpdates, court: SealContext) -> Conviction:
+    pair = (evidence.first, evidence.second)
+    author, slot = pair[0].entry.author, pair[0].slot
+    _check_same("TWO_NODES", "a second update of", author, pair[1].entry.author)
+    _check_same("TWO_SLOTS", "a second update of slot", str(slot), str(pair[1].slot))
+    # Compare the signed content: without a proof, a signature does not cover the parent.
+    if attested(pair[0]) == attested(pair[1]):
+        raise Violation("SAME_STATEMENT", "two updates that differ", "the same one twice")
+    for each in pair:
+        _check_update_signed(each, court)
+    names = " and ".join(short(each.entry.update) for each in pair)
+    explanation = f"{author} signed two updates in slot {slot}: {names}{_reservation(court)}"
+    return Conviction(Misconduct.UPDATES, slot, (author,), explanation)
+
+
+def _check_false_proof(evidence: FalseProof, court: SealContext) -> Conviction:
+    entry, rule = evidence.entry, court.genesis.norm
+    author, slot = entry.author, evidence.slot
+    if rule is None:
+        raise Violation("NO_CONTRADICTION", "a coalition that requires proofs", "one that does not")
+    _check_update_signed(evidence, court)
+    place = slot, evidence.parent, evidence.base
+    try:
+        file = check_update_proof(rule, entry, *place, evidence.file)
+        if not court.genesis.masks:
+            check_committed(rule, entry, file)
+    except Violation as violation:
+        if violation.code != "BAD_PROOF":
+            raise
+        why = f"with an invalid norm proof: {violation.found}"
+        explanation = f"{author} signed an update in slot {slot} {why}{_reservation(court)}"
+        return Conviction(Misconduct.NORM, slot, (author,), explanation)
+    raise Violation("NO_CONTRADICTION", "a proof that does not verify", "one that does")
+
+
+def _check_signed(signed: Signed[Statement], court: SealContext) -> None:
+    """Check that a node of the genesis signed a statement on this chain."""
+    if signed.node not in court.members.nodes:
+        raise Violation("UNKNOWN_SIGNER", f"one of {names(court.members.nodes)}", signed.node)
+    check_all([signature_check("BAD_SIGNATURE", signed, court)])
+
+
+def _check_same(code: str, what: str, expected: str, found: str) -> None:
+    if expected != found:
+        raise Violation(code, f"{what} {expected}", found)

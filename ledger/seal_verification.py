@@ -1,0 +1,391 @@
+"""The rules of a seal: its signatures must verify, and its signers must be able to decide.
+
+Appending, judging evidence and auditing use the same rules. A certificate is a quorum by the
+greatest fixpoint over the members' quorum sets, never a count.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+from itertools import chain
+
+from tclearn.consensus.errors import CertificateError
+from tclearn.consensus.proofs.certificate import (
+    check_blocking,
+    check_decision,
+    check_quorum,
+    check_voters,
+    decided_quorum,
+)
+from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, signing_fields
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.identity_cache import SEAL_ENTRIES_MAX
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.possession import POSSESSION_LABEL, check_generated, possession_fields
+from tclearn.crypto.keys.signature import PublicKey
+
+from .errors import Violation
+from .format.attestation import attestations
+from .format.block import Block, Core, RecordType
+from .format.body import Body, candidate_digest
+from .format.genesis import Genesis
+from .format.notice import SIGNED_WITH_NEW_KEY, MembershipNotice
+from .format.seal import (
+    NodeSeal,
+    ProposalSeal,
+    VerdictSeal,
+    check_vote_kind,
+    decides,
+    sealed_statement,
+    sealed_verdict,
+)
+from .format.statement import check_reason
+from .membership import Membership, names
+from .signatures import SignatureCheck, Verify, invalid
+from .state import ChainState
+
+
+@dataclass(frozen=True, slots=True)
+class SealContext:
+    """The data needed to verify the seals of a chain while its members are unchanged."""
+
+    genesis: Genesis
+    """The rules."""
+    chain_id: Digest
+    """The chain that every signature names."""
+    owner: NodeId | None
+    """The owner of this replica; if it is a member, its quorum set must be satisfied. None if any
+    quorum suffices."""
+    members: Membership
+    """The keys and quorum sets."""
+
+
+def authority(state: ChainState, owner: NodeId | None, slot: int | None = None) -> SealContext:
+    """Collect the members that may decide a slot, by default the one after the last block."""
+    members = state.members if slot is None else state.trust_at(slot)
+    return SealContext(state.genesis, state.chain_id, owner, members)
+
+
+def check_genesis(block: Block, genesis: Genesis) -> Iterator[Violation | SignatureCheck]:
+    """Yield the violations of a genesis block, and the proofs of possession to verify."""
+    yield from check_possessions(block.seal.possessions, genesis.nodes, genesis.run)
+    yield from check_possessions(block.seal.witness_possessions, genesis.witnesses, genesis.run)
+
+
+def signature_count(block: Block) -> int:
+    """Signatures that a block carries."""
+    seal = block.seal
+    listed = (seal.attestations, seal.verdicts, seal.votes, seal.possessions)
+    return sum(map(len, (*listed, seal.witness_possessions))) + (seal.proposal is not None)
+
+
+def check_seal(
+    block: Block, value: Digest, known: SealContext, leader: NodeId
+) -> Iterator[Violation | SignatureCheck]:
+    """Yield the violations of a block's seal, and the signatures to verify.
+
+    Args:
+        block: A block that the chain has taken in.
+        value: Its core hash.
+        known: The members that may decide.
+        leader: The node that may propose this block: `ChainState.leader` before it.
+    """
+    if isinstance(block.core.body, Genesis):
+        return
+    judged = _candidate_of(block.core)
+    yield from _check_proposal(block, judged, value, known, leader)
+    yield from _check_attestations(block, known)
+    yield from _check_verdicts(block, judged, known)
+    yield from _verdict_signatures(block, known)
+    yield from _check_justified(block, judged, known)
+    yield from check_votes(block, value, known)
+
+
+def check_possessions(
+    seals: Sequence[NodeSeal], keys: Mapping[NodeId, PublicKey], run: Digest
+) -> Iterator[Violation | SignatureCheck]:
+    """Yield the violations of proofs of possession, and the proofs to verify.
+
+    Args:
+        seals: The proofs.
+        keys: The keys that a genesis names.
+        run: The run that it names.
+    """
+    provers = [seal.node for seal in seals]
+    if provers != sorted(keys):
+        expected = f"a proof of possession from each of {names(keys)}"
+        yield Violation("BAD_POSSESSION", expected, names(provers))
+    for node, key, proof in ((e.node, keys[e.node], e.signature) for e in seals if e.node in keys):
+        try:
+            check_generated(key, node)
+        except SignatureError as error:
+            yield Violation("BAD_POSSESSION", f"a key that {node} has generated", str(error))
+        else:
+            said = possession_fields(key, run, node)
+            yield SignatureCheck("BAD_POSSESSION", node, key, POSSESSION_LABEL, said, proof)
+
+
+def _check_proposal(
+    block: Block, judged: Digest, value: Digest, known: SealContext, leader: NodeId
+) -> Iterator[Violation | SignatureCheck]:
+    core, proposal = block.core, block.seal.proposal
+    if core.proposer is None:
+        if proposal is not None:
+            yield Violation("BAD_PROPOSAL", "no proposal without a candidate", "a proposal")
+        return
+    if core.proposer != leader:
+        yield Violation("BAD_PROPOSER", f"{leader}, who leads slot {core.slot}", core.proposer)
+    if proposal is None:
+        yield Violation("BAD_PROPOSAL", f"a proposal signed by {core.proposer}", "none")
+        return
+    named = proposal.rejected if core.type is RecordType.REJECTED else proposal.accepted
+    if named != value:
+        yield Violation("BAD_PROPOSAL", f"a proposal of {value.hex()}", named.hex())
+    signed = _proposed(core, core.proposer, judged, proposal)
+    yield signature_check("BAD_PROPOSAL_SIGNATURE", signed, known)
+
+
+def _check_attestations(block: Block, known: SealContext) -> Iterator[Violation | SignatureCheck]:
+    """Check that exactly the authors of the candidate's content have signed it."""
+    core, by = block.core, known.genesis.format
+    needed = attestations(core.body, known.chain_id, core.slot, core.prev, by)
+    authors = [each.node for each in needed]
+    signers = [seal.node for seal in block.seal.attestations]
+    if authors != signers:
+        expected = f"content signed by {', '.join(authors) or 'nobody'}"
+        yield Violation("BAD_ATTESTATION", expected, ", ".join(signers) or "nobody")
+        return
+    for each, seal in zip(needed, block.seal.attestations, strict=True):
+        key = attesting_key(block.core.body, each.node, known.members)
+        if key is not None:  # else the chain has found a stranger
+            yield SignatureCheck(
+                "BAD_ATTESTATION_SIGNATURE",
+                each.node,
+                key,
+                each.label,
+                each.fields,
+                seal.signature,
+            )
+
+
+def attesting_key(body: Body, node: NodeId, members: Membership) -> PublicKey | None:
+    """The key with which an author signs a candidate; a new member uses the key that it brings."""
+    if isinstance(body, MembershipNotice) and body.action in SIGNED_WITH_NEW_KEY:
+        return None if body.member is None else body.member.voting_key
+    return members.nodes.get(node)
+
+
+def _check_verdicts(block: Block, judged: Digest, known: SealContext) -> Iterator[Violation]:
+    for seal in block.seal.verdicts:
+        if seal.node not in known.members.nodes:
+            yield Violation("UNKNOWN_SIGNER", "a member", seal.node)
+            continue
+        if seal.candidate not in (judged, NO_CANDIDATE):
+            yield Violation("BAD_VERDICT", f"a verdict on {judged.hex()}", seal.candidate.hex())
+        try:
+            check_reason(seal)
+        except Violation as violation:
+            yield violation
+
+
+def _verdict_signatures(block: Block, known: SealContext) -> Iterator[SignatureCheck]:
+    slot, keys, digests = block.core.slot, known.members.nodes, known.members.digests
+    for seal in block.seal.verdicts:
+        if seal.node in keys:
+            yield _verdict_check(seal, slot, known.chain_id, keys[seal.node], digests[seal.node])
+
+
+def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterator[Violation]:
+    """An outcome is objectively valid: a quorum accepted, or a v-blocking set rejected.
+
+    Check the verdicts by the quorum set of the owner, or of one of the deciding voters.
+
+    If quorum sets differ, a node accepts what a v-blocking set accepts, even if the verdicts do not
+    satisfy its own quorum set.
+    """
+    if block.core.body is None:
+        return
+    rejected = block.core.type is RecordType.REJECTED
+    judges = [
+        seal.node
+        for seal in block.seal.verdicts
+        if seal.accept is not rejected
+        and seal.candidate == judged
+        and seal.node in known.members.nodes
+    ]
+    sets = known.members.quorum_sets
+    check = check_blocking if rejected else check_quorum
+    refusal: CertificateError | None = None
+    for node in (known.owner, *(seal.node for seal in block.seal.votes)):
+        if node is None or node not in sets:
+            continue
+        try:
+            check(judges, node, sets)
+        except CertificateError as error:
+            refusal = refusal or error
+        else:
+            return
+    expected = f"verdicts that justify a block of type {block.core.type}"
+    yield Violation("UNJUSTIFIED", expected, str(refusal))
+
+
+def check_votes(
+    block: Block, value: Digest, known: SealContext, code: str = "BAD_VOTE_SIGNATURE"
+) -> Iterator[Violation | SignatureCheck]:
+    """Yield the violations of a block's certificate, and the signatures to verify.
+
+    Args:
+        value: Its core hash.
+        known: The members that may decide, and the owner whose quorum set must be satisfied.
+        code: The finding code of an invalid signature.
+    """
+    said, keys, digests = votes_of(block, value, known), known.members.nodes, known.members.digests
+    yield from _check_certificate(block, said, known)
+    for seal in block.seal.votes:
+        if (node := seal.node) in said:
+            signer = known.chain_id, keys[node], digests[node]
+            yield _statement_check(code, said[node], node, seal.signature, *signer)
+
+
+def _check_certificate(
+    block: Block, said: Mapping[NodeId, Statement], known: SealContext
+) -> Iterator[Violation]:
+    owner, quorum_sets = known.owner, known.members.quorum_sets
+    try:
+        check_voters([seal.node for seal in block.seal.votes], quorum_sets)
+        if owner is not None and owner in quorum_sets:
+            check_decision(said, owner, quorum_sets)
+        else:  # a non-member that only reads the ledger trusts any quorum of members
+            decided_quorum(said, quorum_sets)
+    except CertificateError as error:
+        yield Violation(
+            "NO_QUORUM", f"votes that form a quorum for {owner or 'any member'}", str(error)
+        )
+    for seal in block.seal.votes:
+        try:
+            check_vote_kind(seal, known.genesis.protocol)
+        except Violation as violation:
+            yield violation
+
+
+def sealed_statements(
+    block: Block, value: Digest, known: SealContext
+) -> Iterator[Signed[Statement]]:
+    """Yield the statements of genesis nodes in a seal; no signature is verified.
+
+    Args:
+        block: A block of the chain.
+        value: Its core hash.
+        known: The keys and quorum sets of the chain.
+    """
+    core, proposal, nodes = block.core, block.seal.proposal, known.members.nodes
+    proposer = core.proposer
+    if proposal is not None and proposer is not None and proposer in nodes:
+        yield _proposed(core, proposer, _candidate_of(core), proposal)
+    for verdict in block.seal.verdicts:
+        if verdict.node in nodes:
+            said = sealed_verdict(verdict, core.slot)
+            yield Signed(said, verdict.node, verdict.signature)
+    voted = votes_of(block, value, known)
+    for vote in block.seal.votes:
+        if vote.node in voted:
+            yield Signed(voted[vote.node], vote.node, vote.signature)
+
+
+def _candidate_of(core: Core) -> Digest:
+    """The candidate that the nodes validated in this slot."""
+    body = core.body
+    return NO_CANDIDATE if body is None or isinstance(body, Genesis) else candidate_digest(body)
+
+
+def _proposed(
+    core: Core, proposer: NodeId, judged: Digest, seal: ProposalSeal
+) -> Signed[Statement]:
+    statement = Proposal(core.slot, judged, seal.accepted, seal.rejected)
+    return Signed(statement, proposer, seal.signature)
+
+
+def votes_of(block: Block, value: Digest, known: SealContext) -> dict[NodeId, Statement]:
+    """The statement of each known voter of a seal, if it decides in the chain's protocol.
+
+    No signature is verified.
+    """
+    return {
+        seal.node: sealed_statement(seal, block.core.slot, value, known.members.digests[seal.node])
+        for seal in block.seal.votes
+        if seal.node in known.members.digests and decides(seal, known.genesis.protocol)
+    }
+
+
+def signature_check(code: str, signed: Signed[Statement], known: SealContext) -> SignatureCheck:
+    """The signature check for a genesis node's statement; it fails with ``code``."""
+    node = signed.node
+    signer = known.chain_id, known.members.nodes[node], known.members.digests[node]
+    return _statement_check.__wrapped__(code, signed.statement, node, signed.signature, *signer)
+
+
+@lru_cache(SEAL_ENTRIES_MAX)  # replicas contain the same votes
+def _statement_check(
+    code: str,
+    statement: Statement,
+    node: NodeId,
+    signature: bytes,
+    chain_id: Digest,
+    key: PublicKey,
+    quorum_set: Digest,
+) -> SignatureCheck:
+    label, fields = signing_fields(statement, chain_id, node, quorum_set)
+    return SignatureCheck(code, node, key, label, fields, signature)
+
+
+@lru_cache(SEAL_ENTRIES_MAX)  # and the same verdicts
+def _verdict_check(
+    seal: VerdictSeal, slot: int, chain_id: Digest, key: PublicKey, quorum_set: Digest
+) -> SignatureCheck:
+    label, fields = signing_fields(sealed_verdict(seal, slot), chain_id, seal.node, quorum_set)
+    return SignatureCheck("BAD_VERDICT_SIGNATURE", seal.node, key, label, fields, seal.signature)
+
+
+def valid_votes(
+    block: Block, value: Digest, known: SealContext, verify: Verify = invalid
+) -> dict[NodeId, Statement]:
+    """The votes for a block in its seal whose signatures verify.
+
+    Args:
+        block: A block of the chain.
+        value: Its core hash.
+        known: The keys and quorum sets of the chain.
+        verify: Verifies the signatures.
+    """
+    said = votes_of(block, value, known)
+    signed = (
+        Signed(said[seal.node], seal.node, seal.signature)
+        for seal in block.seal.votes
+        if seal.node in said
+    )
+    return {
+        each.node: each.statement
+        for each in signed
+        if verify(signature_check("BAD_VOTE_SIGNATURE", each, known)) is None
+    }
+
+
+def violation_in(
+    block: Block, value: Digest, known: SealContext, leader: NodeId
+) -> Violation | None:
+    """The violation that an audit of the owner's replica would find, ignoring signatures.
+
+    A hospital calls this before it appends, so that it records nothing that its own audit would
+    reject.
+    """
+    judged = _candidate_of(block.core)
+    found = chain(
+        _check_proposal(block, judged, value, known, leader),
+        _check_attestations(block, known),
+        _check_verdicts(block, judged, known),
+        _check_justified(block, judged, known),
+        _check_certificate(block, votes_of(block, value, known), known),
+    )
+    return next((each for each in found if isinstance(each, Violation)), None)

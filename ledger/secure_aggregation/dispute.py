@@ -1,0 +1,228 @@
+"""The dispute that identifies a culprit when the sum of a collection cannot be recovered.
+
+1. Every author signs the value of a functional on each of its masks (`crypto.masking`).
+2. Once all have, every author reveals its masked vector, and the masked y of its proof.
+3. If two authors contradict each other on a mask, its seed is revealed.
+4. If this identifies no culprit, two members back each other's false claim. A few pairs of authors
+   are then drawn at random, and reveal their seeds.
+
+The draw of step 4 derives from the values of step 2, which every author fixed before its proof and
+kept secret. A collection therefore has one draw, which cheaters can neither choose nor know when
+they lie. The revealed seeds never disconnect the honest authors, so only the sum of all their
+updates is exposed. Source: docs/secure-aggregation.md.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.masking import (
+    Blame,
+    Functional,
+    PairName,
+    SeedOpening,
+    Shown,
+    blame,
+    claims_of,
+    drawn_pairs,
+    pair_of,
+)
+
+from ..errors import Violation
+from ..evidence.files import FalseClaim, FalseOpening, FalseSum, Opening
+from ..evidence.opening import (
+    author_functional,
+    masked_payload,
+    masked_response,
+    shown_by,
+    values_bytes,
+)
+from ..format.collection import Answer
+from .keys import EpochKeys
+from .messages import AnswerMessage, DisputeVectors
+from .unmasking_state import CollectedSum
+
+Seeds = Mapping[PairName, SeedOpening]
+"""By pair, the seed that both have for the slot."""
+
+
+class Dispute:
+    """One hospital's state in the dispute about a sum that could not be recovered."""
+
+    def __init__(self, summed: CollectedSum, keys: EpochKeys | None) -> None:
+        """Start without answers.
+
+        Args:
+            keys: This hospital's keys; None if it has none.
+        """
+        self.due: frozenset[PairName] = frozenset()
+        """Pairs of authors that have to reveal their seed."""
+        self._sum = summed
+        self._keys = keys
+        self._answers: dict[NodeId, AnswerMessage] = {}
+        self._vectors: dict[NodeId, DisputeVectors] = {}
+        self._seeds: dict[PairName, SeedOpening] = {}
+        self._shown: dict[str, Shown] = {}
+        self._functionals: dict[NodeId, Functional] = {}
+
+    # Answers and revealed values
+
+    def answer(self) -> Answer:
+        """This hospital's truthful claims about its masks."""
+        keys = self._keys
+        if keys is None:
+            raise Violation("BAD_ANSWER", "an author of the collection", "one without keys")
+        node = keys.node
+        seeds = {str(each): s for each, s in keys.pair_seeds(self._sum.slot).items()}
+        claims = claims_of(node, seeds, {str(k): f for k, f in self._all_functionals().items()})
+        own = tuple((NodeId(k), values_bytes(v)) for k, v in sorted(claims.own.items()))
+        others = tuple((NodeId(k), values_bytes(v)) for k, v in sorted(claims.others.items()))
+        return Answer(self._sum.collection.value, node, own, others)
+
+    def hear(self, message: AnswerMessage) -> None:
+        """Add an author's answer, whose signature was checked. Only the first answer counts.
+
+        Raises:
+            Violation: It is not an answer about this sum, or it arrives after this hospital has
+                revealed its own update, when its author may know the draw.
+        """
+        answer, author = message.answer, message.answer.node
+        if author not in self._sum.authors or answer.collection != self._sum.collection.value:
+            raise Violation("BAD_ANSWER", "an answer by an author of the collection", author)
+        if tuple(name for name, _ in answer.own) != self._sum.partners(author):
+            raise Violation("BAD_ANSWER", f"a claim for each mask of {author}", "others")
+        shown = self._keys is not None and self._keys.node in self._vectors
+        if shown and author not in self._answers:
+            raise Violation("BAD_ANSWER", f"an answer of {author} in time", "a late one")
+        self._answers.setdefault(author, message)
+
+    def see(self, author: NodeId, vectors: DisputeVectors) -> None:
+        """Add the masked vector that an author had submitted.
+
+        Raises:
+            Violation: It is not the pledged one.
+            ProofError: Its proof is malformed.
+        """
+        if author not in self._sum.authors:
+            raise Violation("BAD_ANSWER", "the masked update of an author", author)
+        masked_payload(self._sum.norm, vectors.payload, self._sum.pledge(author).payload)
+        masked_response(self._sum.norm, vectors.response, self._sum.files.proofs[author])
+        self._vectors.setdefault(author, vectors)
+
+    def take(self, pair: PairName, opening: SeedOpening) -> bool:
+        """Add the seed of two authors; it counts if it is due, whenever it arrives.
+
+        Returns:
+            Whether it is due, or may still become due.
+        """
+        self._seeds[pair] = opening
+        return pair in self.due or not self._shown
+
+    def is_open(self, pair: PairName) -> bool:
+        """Whether the seed of two authors is known."""
+        return pair in self._seeds
+
+    def said_by(self, authors: Iterable[NodeId]) -> Mapping[NodeId, Answer]:
+        """The answers received from some authors."""
+        return {each: self._answers[each].answer for each in authors if each in self._answers}
+
+    @property
+    def unanswered(self) -> frozenset[NodeId]:
+        """Authors that have not answered about their masks."""
+        return frozenset(self._sum.authors) - self._answers.keys()
+
+    @property
+    def unseen(self) -> frozenset[NodeId]:
+        """Authors that have not revealed their masked vector."""
+        return frozenset(self._sum.authors) - self._vectors.keys()
+
+    # Conclusions
+
+    def judge(self, own: Mapping[NodeId, bytes], outside: Seeds) -> Blame:
+        """Identify the culprits, once all authors have answered and revealed everything.
+
+        Args:
+            own: The own seed of each author.
+            outside: The seeds of authors with members outside the sum.
+        """
+        first = not self._shown
+        if first:
+            functionals = self._all_functionals()
+            self._shown = {
+                str(each): self._shown_by(each, own[each], functionals[each])
+                for each in self._sum.authors
+            }
+        found = self._blamed(outside)
+        if first:
+            self.due = frozenset(found.closed if found.anybody else self._drawn())
+            found = self._blamed(outside)  # some may have arrived before they were due
+        return found
+
+    def evidence(
+        self, found: Blame, own: Mapping[NodeId, bytes], outside: Seeds
+    ) -> Iterator[Opening]:
+        """Yield the evidence against the culprits; see `judge`."""
+        block, files = self._sum.block, self._sum.files
+        for name in found.masks:
+            author = NodeId(name)
+            said, vectors = self._answers[author], self._vectors[author]
+            yield FalseOpening(
+                collection=block,
+                epoch=self._sum.epoch.said,
+                answer=said.answer,
+                signature=said.signature,
+                pledge=files.pledges[author],
+                proof=files.proofs[author],
+                payload=vectors.payload,
+                response=vectors.response,
+                own_seed=own[author],
+            )
+        for claim in found.claims:
+            liar, author, partner = map(NodeId, claim)
+            said, pair = self._answers[liar], pair_of(author, partner)
+            opening = outside[pair] if pair in outside else self._seeds[pair]
+            yield FalseClaim(
+                collection=block,
+                epoch=self._sum.epoch.said,
+                answer=said.answer,
+                signature=said.signature,
+                author=author,
+                partner=partner,
+                proof=files.proofs[author],
+                seed=opening.seed,
+                path=b"".join(opening.path),
+            )
+        if found.adder:
+            yield FalseSum(
+                collection=block,
+                epoch=self._sum.epoch.said,
+                pledges=tuple((each, files.pledges[each]) for each in self._sum.authors),
+                payloads=tuple((each, self._vectors[each].payload) for each in self._sum.authors),
+                masked=files.masked,
+            )
+
+    def _blamed(self, outside: Seeds) -> Blame:
+        known = {pair: each for pair, each in self._seeds.items() if pair in self.due}
+        seeds = {pair: each.seed for pair, each in {**outside, **known}.items()}
+        return blame(self._shown, self._sum.masked, seeds)
+
+    def _drawn(self) -> tuple[PairName, ...]:
+        """The pairs that reveal their seeds because no culprit was identified."""
+        responses = {str(each): self._vectors[each].response for each in self._sum.authors}
+        members, threshold = len(self._sum.members), self._sum.epoch.threshold
+        return drawn_pairs(responses, self._sum.collection.value, members, threshold)
+
+    def _all_functionals(self) -> Mapping[NodeId, Functional]:
+        if not self._functionals:
+            proofs, value = self._sum.files.proofs, self._sum.collection.value
+            self._functionals = {
+                each.author: author_functional(self._sum.norm, value, each, proofs[each.author])
+                for each in self._sum.collection.candidate.updates
+            }
+        return self._functionals
+
+    def _shown_by(self, author: NodeId, own_seed: bytes, function: Functional) -> Shown:
+        rule, proof, vectors = self._sum.norm, self._sum.files.proofs[author], self._vectors[author]
+        payload = masked_payload(rule, vectors.payload, self._sum.pledge(author).payload)
+        response = masked_response(rule, vectors.response, proof)
+        said = self._answers[author].answer
+        return shown_by(rule, payload, response, own_seed, proof, said, function)

@@ -1,0 +1,110 @@
+"""A hospital's stored keys: the current ones, and the secret from which the next derive.
+
+Each epoch replaces the whole file. A disk that is stolen later reveals no earlier epoch, unless the
+file system retains replaced files.
+"""
+
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any, Final
+
+from tclearn.crypto.keys.identity import NodeId
+
+from ..format.codec import codec
+from ..format.epoch import EpochCandidate
+from ..storage.sign_state import Guard
+from ..storage.stores import MemoryJournal
+from .key_exchange import ReceivedKeys, agreed_keys, next_secret
+from .keys import EpochKeys, Secret
+
+_FORMAT: Final = "tclearn/epoch-keys/v1"
+
+
+@dataclass(frozen=True, slots=True)
+class _Kept:
+    """The content of the file."""
+
+    secret: Secret = field(repr=False)
+    """The secret from which the keys of the next epoch derive."""
+    number: int = 0
+    """The number of the last epoch on the chain."""
+    received: ReceivedKeys | None = None
+    """The secrets that others sent to this hospital for keys that are not agreed on yet."""
+    keys: EpochKeys | None = None
+    """The current keys."""
+
+
+_KEPT = codec(_Kept)
+
+
+class KeptKeys(Guard):
+    """Stores the keys, and follows the chain."""
+
+    def __init__(
+        self,
+        path: Path | MemoryJournal,
+        node: NodeId,
+        first: bytes,
+        *,
+        durable: bool = True,
+    ) -> None:
+        """Open the file and read it; a new one begins with a first secret.
+
+        Args:
+            first: 32 secret bytes.
+            durable: Whether writes are synced to disk.
+
+        Raises:
+            StoreError: Another guard has locked it, it is damaged, or it cannot be written.
+        """
+        self._node = node
+        self._kept = _Kept(first)
+        super().__init__(path, _FORMAT, durable=durable)
+        with self._journal.changing():
+            self._journal.replay(self._restore)
+            self._journal.rewrite([_KEPT.write(self._kept)])
+
+    @property
+    def secret(self) -> bytes:
+        """The secret from which this hospital derives everything for the next epoch."""
+        return self._kept.secret
+
+    @property
+    def keys(self) -> EpochKeys | None:
+        """The current keys; None if this hospital has none."""
+        return self._kept.keys
+
+    def keep(self, received: ReceivedKeys) -> None:
+        """Store the secrets that others sent, before this hospital announces that it has them.
+
+        Raises:
+            StoreError: It cannot be stored.
+        """
+        self._write(replace(self._kept, received=received))
+
+    def agreed(self, epoch: EpochCandidate) -> EpochKeys | None:
+        """The keys of an epoch, if this hospital has them and they match their commitments."""
+        kept = self._kept
+        if kept.received is None:
+            return None
+        return agreed_keys(self._node, epoch, kept.secret, kept.received)
+
+    def follow(self, epoch: EpochCandidate) -> None:
+        """Adopt the keys of an epoch that is on the chain, and erase all earlier ones.
+
+        Raises:
+            StoreError: It cannot be written.
+        """
+        if self._kept.number >= epoch.number:
+            return
+        secret = next_secret(self._kept.secret, epoch.since - 1)
+        self._write(_Kept(secret, epoch.number, keys=self.agreed(epoch)))
+
+    def _write(self, kept: _Kept) -> None:
+        self._journal.check_open()
+        with self._journal.changing():
+            self._journal.rewrite([_KEPT.write(kept)])
+            self._kept = kept
+
+    def _restore(self, value: Any) -> None:
+        self._kept = _KEPT.read(value)

@@ -1,0 +1,211 @@
+"""Unmasks a collection from revealed seeds. A failure leads to a dispute.
+
+Every author reveals its own seed, and its pairwise seeds with members outside the collection. For
+an unresponsive author, the others reveal their shares of these. A seed between two authors is
+revealed only in a dispute (`ledger.secure_aggregation.dispute`). This happens in the slot after the collection,
+before the leader proposes the model. Source: docs/secure-aggregation.md.
+"""
+
+from collections.abc import Iterator, Mapping
+
+from tclearn.crypto.digest import sha256
+from tclearn.crypto.errors import MaskingError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.masking import Blame, PairName, SeedOpening, pair_of, shares_in, unmasked
+from tclearn.crypto.norm_proof import encode_payload
+
+from ..errors import Violation
+from ..evidence.files import FalseShares, Opening
+from ..evidence.seeds import check_pair_seed, check_share, dealt_seed
+from ..format.collection import OWN
+from ..format.norm import check_total, params_of
+from .dispute import Dispute
+from .keys import EpochKeys
+from .masking import packet_of
+from .messages import SeedMessage
+from .unmasking_state import CollectedSum
+
+
+class CollectionOpening:
+    """One hospital's state in the unmasking of one collection."""
+
+    def __init__(self, summed: CollectedSum, keys: EpochKeys | None) -> None:
+        """Start without revealed seeds.
+
+        Args:
+            summed: The collection.
+            keys: This hospital's keys; None if it has none.
+        """
+        self.total: bytes | None = None
+        """The sum of the updates, once it is recovered: a total file."""
+        self.failed = False
+        """Whether all seeds are known, and the result differs from the proven sum."""
+        self.dispute = Dispute(summed, keys)
+        """The dispute that follows a failure."""
+        self.summed = summed
+        """The collection."""
+        self._keys = keys
+        self._own: dict[NodeId, bytes] = {}
+        self._pairs: dict[PairName, SeedOpening] = {}
+        self._shares: dict[tuple[NodeId, int], dict[NodeId, bytes]] = {}
+        self._false_shares: dict[NodeId, FalseShares] = {}
+
+    # Values that this hospital reveals
+
+    def seeds(self) -> SeedMessage | None:
+        """The seeds that it reveals; None if its update is not in the sum."""
+        slot, keys = self.summed.slot, self._keys
+        if keys is None or keys.node not in self.summed.authors:
+            return None
+        pairs = tuple((each, keys.opening(each, slot)) for each in self.summed.outside)
+        return SeedMessage(slot + 1, keys.node, keys.own_seed(slot), pairs)
+
+    def due_seeds(self) -> SeedMessage | None:
+        """Its seeds that a dispute requires and that are not yet revealed; None if none."""
+        slot, keys = self.summed.slot, self._keys
+        if keys is None:
+            return None
+        node = keys.node
+        due = (pair for pair in sorted(self.dispute.due) if not self.dispute.is_open(pair))
+        partners = (NodeId(b if a == node else a) for a, b in due if node in (a, b))
+        pairs = tuple((each, keys.opening(each, slot)) for each in partners)
+        return SeedMessage(slot + 1, node, pairs=pairs) if pairs else None
+
+    def shares(self) -> SeedMessage | None:
+        """Its shares of the missing seeds of unresponsive authors; None if there are none."""
+        found: list[tuple[NodeId, int, bytes]] = []
+        keys, slot = self._keys, self.summed.slot
+        if keys is None:
+            return None
+        for author in self.summed.authors:
+            closed = [each for each in self._needed(author) if not self._is_open(author, each)]
+            if not closed or author == keys.node:
+                continue
+            try:
+                body = packet_of(self.summed.pledge(author), author, keys, slot)
+            except MaskingError:
+                continue  # the hospitals that voted for the collection have their shares
+            shares = shares_in(body)
+            found += [(author, number, shares[number]) for number in closed]
+        message = SeedMessage(slot + 1, keys.node, shares=tuple(found))
+        return message if found else None
+
+    # Values that others reveal
+
+    @property
+    def closed(self) -> frozenset[NodeId]:
+        """Authors with a missing seed."""
+        return frozenset(
+            author
+            for author in self.summed.authors
+            if not all(self._is_open(author, number) for number in self._needed(author))
+        )
+
+    def take(self, message: SeedMessage) -> None:
+        """Add revealed values; recover the sum once they suffice.
+
+        Raises:
+            MaskingError: A value does not match its commitment, or is not due; the others are kept.
+            Violation: An author's revealed vector is not the one that it submitted.
+        """
+        author, slot = message.author, self.summed.slot
+        for holder_of, number, share in message.shares:
+            self._take_share(author, holder_of, number, share)
+        for partner, opening in message.pairs:
+            self._take_pair(author, partner, opening)
+        if message.own_seed and author in self.summed.authors:
+            if sha256(message.own_seed) != self.summed.pledge(author).own_seed:
+                raise MaskingError(
+                    f"own seed of {author} in slot {slot}: expected the committed one"
+                )
+            self._own[author] = message.own_seed
+        if message.vectors is not None:
+            self.dispute.see(author, message.vectors)
+        self._open()
+
+    def _take_pair(self, author: NodeId, partner: NodeId, opening: SeedOpening) -> None:
+        place = (self.summed.epoch.said, (author, partner), self.summed.slot)
+        check_pair_seed(*place, opening.seed, b"".join(opening.path))
+        if not {author, partner} <= set(self.summed.authors):
+            self._pairs[pair_of(author, partner)] = opening
+        elif not self.dispute.take(pair_of(author, partner), opening):
+            raise MaskingError(f"seed of {author} and {partner}: expected one that is due")
+
+    def _take_share(self, holder: NodeId, author: NodeId, number: int, share: bytes) -> None:
+        """Keep a share that was dealt; with enough of them the secret is known."""
+        if author not in self.summed.authors or number not in self._needed(author):
+            raise MaskingError(f"share of {author} by {holder}: expected one of a seed that is due")
+        members, pledge = self.summed.members, self.summed.pledge(author)
+        check_share(members, author, pledge, holder, number, share)
+        shares = self._shares.setdefault((author, number), {})
+        shares[holder] = share
+        if len(shares) == self.summed.epoch.threshold:
+            self._rebuild(author, number, shares)
+
+    def _rebuild(self, author: NodeId, number: int, shares: Mapping[NodeId, bytes]) -> None:
+        """Rebuild a seed of an unresponsive author; a mismatch with its pledge is its fault."""
+        summed = self.summed
+        place = (summed.epoch.said, author, summed.slot)
+        try:
+            found = dealt_seed(*place, summed.pledge(author), number, shares)
+        except MaskingError:
+            dealt, pledge = tuple(sorted(shares.items())), summed.files.pledges[author]
+            evidence = FalseShares(summed.block, summed.epoch.said, author, pledge, number, dealt)
+            self._false_shares.setdefault(author, evidence)
+            return
+        if number == OWN:
+            self._own.setdefault(author, found.seed)
+        else:
+            self._take_pair(author, summed.partners(author)[number - 1], found)
+
+    def _needed(self, author: NodeId) -> tuple[int, ...]:
+        """The numbers of the secrets of an author that may be revealed.
+
+        A seed shared with another author is included only if a dispute requires it.
+        """
+        partners, due = self.summed.partners(author), self.dispute.due
+        open_with = {
+            *self.summed.outside,
+            *(each for pair in due if author in pair for each in pair),
+        }
+        return (OWN, *(1 + at for at, each in enumerate(partners) if each in open_with))
+
+    def _is_open(self, author: NodeId, number: int) -> bool:
+        """Whether a secret of an author is known."""
+        if number == OWN:
+            return author in self._own
+        pair = pair_of(author, self.summed.partners(author)[number - 1])
+        return pair in self._pairs or self.dispute.is_open(pair)
+
+    def _open(self) -> None:
+        """Subtract the masks once all are known."""
+        done = self.total is not None or self.failed
+        if done or len(self._own) < len(self.summed.authors) or self.closed:
+            return
+        absent = {
+            (str(author), str(gone)): self._pairs[pair_of(author, gone)].seed
+            for author in self.summed.authors
+            for gone in self.summed.outside
+        }
+        params = params_of(self.summed.norm)
+        total = encode_payload(unmasked(params, self.summed.masked, self._own.values(), absent))
+        try:
+            check_total(self.summed.norm, self.summed.files.commitments, total)
+        except Violation:
+            self.failed = True
+        else:
+            self.total = total
+
+    # Blame
+
+    def judge(self) -> Blame | None:
+        """The members that corrupted the sum; None until all authors have revealed everything."""
+        if not self.failed or self.dispute.unanswered or self.dispute.unseen:
+            return None
+        return self.dispute.judge(self._own, self._pairs)
+
+    def evidence(self, found: Blame | None) -> Iterator[Opening]:
+        """Yield evidence against members that corrupted the sum or dealt false shares."""
+        yield from self._false_shares.values()
+        if found is not None:
+            yield from self.dispute.evidence(found, self._own, self._pairs)

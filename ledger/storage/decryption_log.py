@@ -1,0 +1,126 @@
+"""Records on disk which encrypted sum a hospital helps to decrypt, before it does so.
+
+Two sums over the updates of one slot would reveal their difference. A key-share holder therefore
+remembers its last sum across crashes. A leader also stores its decryption request, so a crash does
+not lose the round.
+
+    of a SumState    {slot, sum} | {slot, request}
+
+Source: docs/ledger-format.md.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated, Any
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.encoding import Value
+
+from ..errors import Violation
+from ..format.codec import codec
+from .journal import CONTENT_SIZE_MAX
+from .sign_state import ConflictError, Guard
+from .stores import MemoryJournal
+
+_FORMAT = "tclearn/sums/v1"
+
+
+@dataclass(frozen=True, slots=True)
+class _Opened:
+    """A sum that this hospital helps to decrypt."""
+
+    slot: int
+    sum: Digest
+    """Its unique id."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Asked:
+    """The decryption request that this hospital sends as the leader of a slot."""
+
+    slot: int
+    request: Annotated[bytes, range(1, CONTENT_SIZE_MAX + 1)]
+    """Its encoding by the requester; opaque here."""
+
+
+_OPENED, _ASKED = codec(_Opened), codec(_Asked)
+
+
+class SumState(Guard):
+    """The guard of one holder of a joint key. Use as a context manager; there is one at a time.
+
+    As `SignState`, it is closed by any error while writing.
+    """
+
+    def __init__(self, path: Path | MemoryJournal, *, durable: bool = True) -> None:
+        """Open the file and read it; see `SignState`.
+
+        Raises:
+            StoreError: Another guard has locked it, it is damaged, or it cannot be written.
+        """
+        self._opened: _Opened | None = None
+        self._asked: _Asked | None = None
+        super().__init__(path, _FORMAT, durable=durable)
+        with self._journal.changing():
+            self._journal.replay(self._restore)
+            self._journal.rewrite(self._records())
+
+    def open(self, slot: int, name: Digest) -> None:
+        """Note a sum before a part of its decryption is released; the same again is fine.
+
+        Args:
+            slot: Its slot.
+            name: The unique id of the sum.
+
+        Raises:
+            ConflictError: This hospital decrypted another sum in the slot, or one in a later one.
+            StoreError: It could not be written to disk; nothing may be released then.
+        """
+        self._journal.check_open()
+        made, last = _Opened(slot, name), self._opened
+        if last == made:
+            return
+        if last is not None and slot <= last.slot:
+            raise ConflictError(
+                f"expected the sum that was opened in slot {last.slot}, found another"
+            )
+        with self._journal.changing():
+            self._journal.append(_OPENED.write(made))
+            self._opened = made
+            self._journal.shrink(2, self._records)
+
+    @property
+    def asked(self) -> tuple[int, bytes] | None:
+        """This hospital's last decryption request, with its slot."""
+        return None if self._asked is None else (self._asked.slot, self._asked.request)
+
+    def ask(self, slot: int, request: bytes) -> None:
+        """Store the request that this hospital is about to send; the previous one is forgotten.
+
+        Raises:
+            StoreError: It could not be written to disk; the request must not be sent then.
+            Violation: ``BAD_SCHEMA`` when it is too long.
+        """
+        self._journal.check_open()
+        made = _ASKED.read(_ASKED.write(_Asked(slot, request)))
+        with self._journal.changing():
+            self._journal.append(_ASKED.write(made))
+            self._asked = made
+            self._journal.shrink(2, self._records)
+
+    def _records(self) -> Iterator[Value]:
+        if self._opened is not None:
+            yield _OPENED.write(self._opened)
+        if self._asked is not None:
+            yield _ASKED.write(self._asked)
+
+    def _restore(self, value: Any) -> None:
+        """Take in a stored record, which is one that this class would have written."""
+        if type(value) is dict and "request" in value:
+            self._asked = _ASKED.read(value)
+            return
+        made, last = _OPENED.read(value), self._opened
+        if last is not None and made.slot <= last.slot:
+            raise Violation("SIGNED_TWICE", f"one sum in slot {made.slot}", "two")
+        self._opened = made

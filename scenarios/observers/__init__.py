@@ -1,3 +1,0 @@
-"""Measures what each observer can read, by decrypting a run's traffic with its keys."""
-
-__all__ = ["matrix", "members", "years"]

@@ -1,0 +1,264 @@
+"""tclearn for notebooks and scripts, and the entry of the command.
+
+    import tclearn
+
+    run = tclearn.run("quickstart", "runs/first")
+    run.rounds
+    tclearn.audit("runs/first").judgement
+
+The command `tclearn` (or ``python -m tclearn``) does the same and more. Importing this module loads
+nothing heavy.
+"""
+
+import sys
+from collections.abc import Mapping, Sequence
+from importlib import import_module
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, Never
+
+from . import old_names
+from .errors import Error
+from .version import __version__
+
+if TYPE_CHECKING:
+    from pandas import DataFrame
+
+    from tclearn.analysis.quorums.report import QuorumAnalysis
+    from tclearn.analysis.replay.comparison import Comparison
+    from tclearn.config.errors import ScenarioError
+    from tclearn.config.python_overrides import Settings
+    from tclearn.fl.errors import DataError
+    from tclearn.ledger.audit import AuditReport
+    from tclearn.ledger.errors import StoreError
+    from tclearn.reports.data_dictionary import DataDictionary
+    from tclearn.simulation.runs.errors import ReportError
+    from tclearn.simulation.runs.results import RunResult
+    from tclearn.studies.errors import StudyError
+    from tclearn.studies.results import StudyResults
+
+__all__ = [
+    "DataError",
+    "Error",
+    "ReportError",
+    "ScenarioError",
+    "StoreError",
+    "StudyError",
+    "__version__",
+    "audit",
+    "check",
+    "compare",
+    "load_run",
+    "load_study",
+    "quorums",
+    "run",
+    "study",
+]
+
+_ERRORS: Final = {
+    "DataError": "tclearn.fl.errors",
+    "ReportError": "tclearn.simulation.runs.errors",
+    "ScenarioError": "tclearn.config.errors",
+    "StoreError": "tclearn.ledger.errors",
+    "StudyError": "tclearn.studies.errors",
+}
+"""The modules of the errors that callers may catch; each error is an `Error`."""
+
+old_names.install()
+
+
+def __getattr__(name: str) -> Any:
+    """Import an error class on first use."""
+    if name not in _ERRORS:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module(_ERRORS[name]), name)
+
+
+def run(
+    scenario: "str | Path | Mapping[str, Any]",
+    out: str | Path | None = None,
+    *,
+    settings: "Settings" = (),
+    seed: int | None = None,
+    data: "DataFrame | None" = None,
+    label: str | None = None,
+    site: str | None = None,
+    patient: str | None = None,
+    allow_code: bool = False,
+) -> "RunResult":
+    """Run a scenario, and return its results.
+
+    Args:
+        scenario: A library name, the path of a file, its text, or its keys and values.
+        out: The directory to write; by default ``runs/NAME``. If it exists, the run uses the next
+            free number: ``runs/NAME-2``.
+        settings: Changes, such as ``{"rounds": 5}``, or ``["rounds=5"]`` as ``--set`` takes them. A
+            key that accepts your own code takes its path, module or source text, or a class or
+            function whose file can be found.
+        seed: Replaces the scenario's seed.
+        data: A frame to train on instead of the scenario's data; saved as ``out`` plus ``.csv``.
+        label: Its outcome column.
+        site: Its site column; each site becomes a hospital.
+        patient: Its column of patient ids.
+        allow_code: Whether the Python files that the scenario names may run.
+
+    Raises:
+        ScenarioError: The scenario is invalid, or does not fit the data.
+        DataError: The data cannot be used for training.
+        StoreError: The run cannot be written.
+        KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
+    """
+    from tclearn.api.running import run_given
+    from tclearn.config.permission import code_allowed
+
+    roles = {"label": label, "site": site, "patient": patient}
+    with code_allowed(allow_code):
+        place = None if out is None else Path(out)
+        return run_given(scenario, place, settings, seed, data, roles)
+
+
+def check(
+    data: "DataFrame | str | Path",
+    *,
+    label: str | None = None,
+    site: str | None = None,
+    patient: str | None = None,
+) -> "DataDictionary":
+    """Summarise each column of a data set, and flag suspicious values.
+
+    Args:
+        data: A frame, or the path of a table or of a scenario.
+        label: The outcome column; guessed from the names if absent.
+        site: The site column, likewise.
+        patient: The column of patient ids, likewise.
+
+    Raises:
+        DataError: The data cannot be read.
+        ScenarioError: The scenario is invalid, or there is no such column.
+    """
+    from tclearn.reports.data_dictionary import DataDictionary, check_of
+
+    return DataDictionary(check_of(data, {"label": label, "site": site, "patient": patient}))
+
+
+def study(
+    name: "str | Path | Mapping[str, Any]",
+    out: str | Path | None = None,
+    *,
+    settings: "Settings" = (),
+    seed: int | None = None,
+    workers: int | None = None,
+    allow_code: bool = False,
+) -> "StudyResults":
+    """Run or resume a study, and return its results.
+
+    Args:
+        name: A library name, the path of a file, its text, or its keys and values.
+        out: The directory to write or resume; by default a new one, ``studies/NAME``.
+        settings: See `run`.
+        seed: Replaces the study's seed.
+        workers: Local processes; by default one per CPU.
+        allow_code: Whether the Python files that the study names may run.
+
+    Raises:
+        ScenarioError: The study is invalid.
+        StudyError: The directory contains another study.
+    """
+    from tclearn.api.running import study_given
+    from tclearn.config.permission import code_allowed
+
+    with code_allowed(allow_code):
+        return study_given(name, None if out is None else Path(out), settings, seed, workers)
+
+
+def load_run(directory: str | Path) -> "RunResult":
+    """Open a run as tables.
+
+    Raises:
+        ReportError: The directory is not a run, or its summary cannot be read.
+    """
+    from tclearn.simulation.runs.results import load_run as load
+
+    return load(directory)
+
+
+def load_study(directory: str | Path) -> "StudyResults":
+    """Open the results of a study as tables.
+
+    Raises:
+        ReportError: The directory is not a run, or its summary cannot be read.
+    """
+    from tclearn.studies.results import load_study as load
+
+    return load(directory)
+
+
+def audit(directory: "RunResult | str | Path") -> "AuditReport":
+    """Audit a run as far as its files allow: levels L0 to L3.
+
+    Args:
+        directory: The directory of a run, or what `run` returned.
+
+    Raises:
+        StoreError: There is no ledger.
+    """
+    from tclearn.api.analyses import audited
+
+    return audited(directory)
+
+
+def compare(*runs: "RunResult | str | Path") -> "Comparison":
+    """Compare 2 to 10 runs: their settings, results and costs.
+
+    Raises:
+        ReportError: One of them is not a run, or there are too few or too many.
+    """
+    from tclearn.api.analyses import compared
+
+    return compared(runs)
+
+
+def quorums(
+    source: "str | Path | Mapping[str, Any]",
+    *,
+    merge_by: str | None = None,
+    without: Sequence[str] = (),
+    limit: str = "30 s",
+) -> "QuorumAnalysis":
+    """Find the nodes that can halt a network by crashing, or split it if they are Byzantine.
+
+    Args:
+        source: A scenario as `run` takes it, or a file of stellarbeat, MobileCoin or stellar-core.
+        merge_by: An attribute of the nodes: those with the same value are faulty together.
+        without: Nodes that have failed.
+        limit: The time for all questions together.
+
+    Raises:
+        ScenarioError: The file is invalid, or a name matches no node.
+    """
+    from tclearn.api.analyses import quorums_of
+
+    return quorums_of(source, merge_by, without, limit)
+
+
+def main() -> Never:
+    """Run the command line and exit."""
+    from tclearn.cli import main as run
+
+    run()
+
+
+def _check_links() -> None:
+    """Report a checkout whose symbolic links were written as plain files."""
+    if not Path(__file__).with_name("ledger").is_file():
+        return
+    sentence = (
+        f"{Path(__file__).parent} has lost its symbolic links; clone tclearn again with: "
+        "git clone -c core.symlinks=true"
+    )
+    if Path(sys.argv[0]).name in ("tclearn", "-m"):  # the command prints no traceback
+        sys.stderr.write(f"tclearn: {sentence}\n")
+        sys.exit(2)
+    raise ImportError(sentence, name=__name__)
+
+
+_check_links()

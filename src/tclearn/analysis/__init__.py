@@ -1,0 +1,1 @@
+"""Questions about runs and protocols: counterexamples, replay, leakage, quorums."""

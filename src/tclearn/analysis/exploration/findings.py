@@ -1,0 +1,65 @@
+"""Counterexamples and their traces, from any of the searches."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+from tclearn.consensus.proofs.forensics import Signed, convict
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.consensus_only.properties import Violation
+from tclearn.simulation.engine.protocols import protocol_kind
+
+from .system import System
+
+CaseT_co = TypeVar("CaseT_co", covariant=True)
+
+
+@dataclass(frozen=True, slots=True)
+class Found(Generic[CaseT_co]):
+    """A counterexample."""
+
+    violation: Violation
+    """The violation in the minimised case."""
+    case: CaseT_co
+    """The minimised case."""
+    first: CaseT_co
+    """The case as the search found it."""
+
+
+@dataclass(frozen=True, slots=True)
+class CaseTrace:
+    """The events of one case."""
+
+    lines: tuple[str, ...]
+    """The events, in words."""
+    violation: Violation | None
+    """The first violation."""
+    undecided: tuple[str, ...]
+    """The honest hospitals that did not decide."""
+    length: str
+    """The number of rounds or moves, with its unit."""
+    culprits: Mapping[NodeId, str]
+    """The hospitals that two of their statements convict, with the reason."""
+
+    def conclusion(self) -> list[str]:
+        """The lines that follow the events."""
+        if self.violation is not None:
+            result = f"{self.violation.property.value} violated: {self.violation.reason}"
+        elif self.undecided:
+            late = ", ".join(self.undecided)
+            result = f"nothing violated; {late} did not decide in {self.length}"
+        else:
+            result = f"nothing violated; decided after {self.length}"
+        return [
+            result,
+            *(
+                f"{node} is proven faulty by its own statements: {why}"
+                for node, why in self.culprits.items()
+            ),
+        ]
+
+
+def culprits_of(system: System, signed: Iterable[Signed]) -> dict[NodeId, str]:
+    """The hospitals that contradict themselves in a transcript, with the reason."""
+    rule = protocol_kind(system.protocol).contradicts
+    return {node: rule(*pair) or "" for node, pair in sorted(convict(signed, rule).items())}

@@ -1,0 +1,279 @@
+"""Draws attacks at random, as a sequence of episodes.
+
+Uniformly random deliveries almost never complete a quorum twice. An episode therefore isolates a
+group that is a quorum together with the liars, drives it towards one value, and stops at a random
+point, often when only a part of the group has advanced. Half of the episodes are focused:
+nothing disturbs the group. The others draw their own tactics.
+"""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import product
+from random import Random
+from typing import Final
+
+from tclearn.config.plugin_refs import is_own
+from tclearn.config.plugins import OwnCodeError
+from tclearn.consensus.statements import OwnStatement, values_of
+from tclearn.crypto.digest import Digest
+
+from ..system import System, value_digests
+from .execution import Execution, Testbed, execute
+from .schedule import ACCEPTS, LIAR, REJECTS, Action, Move, Schedule, Setup
+
+_EXCHANGES: Final = (1, 1, 2, 2, 3, 3, 4, 5, 6, 8, 12)
+"""The lengths of episodes, in exchanges of messages."""
+_EXCHANGES_MAX: Final = 16
+_FINAL_KINDS: Final = {"confirm": 0.2, "externalize": 0.05}
+"""The chances of lies that are told rarely, since SCP ignores a liar's PREPARE after them."""
+_STALE_TIMERS_MAX: Final = 4
+"""Timers that expire in a row at a hospital that does not react."""
+_SAMPLING_WORK: Final = 1000
+"""Runs that sample the messages of a user's protocol, times the square of the hospitals."""
+
+
+def draw_setup(hospital_count: int, faulty: int, chance: Random) -> Setup:
+    """Draw the leader, the liars, and each honest hospital's first value or verdict."""
+    leader = chance.randrange(hospital_count)
+    letters = ACCEPTS * 2 + REJECTS if chance.random() < 0.3 else "AB"
+    roles = chance.choices(letters, k=hospital_count)
+    # Liars do most harm as the leaders of the first rounds.
+    among = min(hospital_count, faulty + 2) if chance.random() < 0.5 else hospital_count
+    for turn in chance.sample(range(among), faulty):
+        roles[(leader + turn) % hospital_count] = LIAR
+    return Setup(leader, "".join(roles))
+
+
+@dataclass(frozen=True, slots=True)
+class _Tactics:
+    """The choices that hold for one episode; the defaults are those of a focused one."""
+
+    targets: dict[int, Digest]
+    """The hospitals of the group, each with the value towards which it is driven."""
+    isolates: bool = True
+    """Whether messages from outside the group are held back."""
+    censors: bool = False
+    """Whether messages for other values are held back."""
+    late: bool = False
+    """Whether messages of rounds that the receiver has left are delivered."""
+    recalls: bool = False
+    """Whether old messages for the target value alone are delivered, whoever sent them."""
+    early: bool = False
+    """Whether the liars are one round ahead of the receiver."""
+    shuffles: bool = False
+    """Whether messages overtake each other."""
+    delay: float = 0
+    """The chance that any other message is held back in an exchange."""
+    echoes: bool = False
+    """Whether the liars agree with whatever the receiver says."""
+    recants: bool = False
+    """Whether the liars tell a receiver the other value as well, after its own."""
+    lying: float = 1
+    """The chance of each kind of lie in a round."""
+    noise: float = 0
+    """The chance of an arbitrary move in an exchange."""
+
+
+class Episode:
+    """One episode of an attack on a run."""
+
+    def __init__(self, run: Execution, chance: Random) -> None:
+        self._run = run
+        self._chance = chance
+        self._focused = self._odds(0.5)
+        self._tactics = self._draw_tactics()
+        self._told: set[Move] = set()
+        self._waiting: dict[int, int] = {}
+        """Hospitals that answered a timeout with a new timer only, by their statements so far."""
+        self._lies: dict[tuple[int, Digest], list[int]] = {}
+
+    def play(self) -> None:
+        """Play the episode."""
+        run, group = self._run, list(self._tactics.targets)
+        self._prepare(group)
+        stops_at_decision = not run.decisions
+        # A decision may be several rounds away, above all a second one.
+        persists = self._focused and self._odds(0.3 if stops_at_decision else 0.7)
+        for left in reversed(
+            range(_EXCHANGES_MAX if persists else self._chance.choice(_EXCHANGES))
+        ):
+            self._chance.shuffle(group)
+            reached = group if left else group[: self._chance.randint(1, len(group))]
+            reacted = False
+            for move in [move for receiver in reached for move in self._exchange(receiver)]:
+                if run.apply(move):
+                    reacted = True
+                    if stops_at_decision and run.replicas[move.receiver].decided:
+                        return
+            if run.over or all(run.replicas[index].decided for index in group):
+                return
+            if not reacted:
+                if not persists and self._odds(0.2):
+                    return
+                self._lies.clear()
+                self._time_out(group)
+
+    def _odds(self, probability: float) -> bool:
+        return self._chance.random() < probability
+
+    def _draw_tactics(self) -> _Tactics:
+        targets, chance = self._draw_targets(), self._chance
+        if self._focused:
+            late, recalls, echoes = map(self._odds, (0.3, 0.3, 0.7))
+            return _Tactics(targets, late=late, recalls=recalls, echoes=echoes)
+        return _Tactics(
+            targets=targets,
+            isolates=self._odds(0.5),
+            censors=self._odds(0.4),
+            late=self._odds(0.4),
+            early=self._odds(0.2),
+            shuffles=self._odds(0.5),
+            delay=chance.choice((0, 0, 0.3)),
+            echoes=self._odds(0.5),
+            recants=self._odds(0.3),
+            lying=chance.choice((0, 0.5, 1, 1)),
+            noise=chance.choice((0, 0.5)),
+        )
+
+    def _draw_targets(self) -> dict[int, Digest]:
+        run, chance = self._run, self._chance
+        order = chance.sample(list(run.replicas), len(run.replicas))
+        if self._odds(0.15):
+            order.sort(key=lambda index: len(run.replicas[index].signed))
+        if self._focused or self._odds(0.6):
+            order.sort(key=lambda index: run.replicas[index].decided is not None)
+        names = [run.replicas[index].hospital for index in order]
+        quorum = max(1, run.liars.quorum_with(names, names[0]))
+        size = chance.choice((quorum, len(order), chance.randint(1, len(order))))
+        size = quorum if self._focused else size
+        *usual, unjustified = value_digests()
+        values = [each for each in usual if each not in run.decisions[:1]]
+        if self._odds(0.85 if size <= quorum else 0.5):
+            values = [unjustified if self._odds(0.05) else chance.choice(values)]
+        return {index: chance.choice(values) for index in order[:size]}
+
+    def _prepare(self, group: list[int]) -> None:
+        """Begin with a restart, newly justified values or timeouts, or with none of them."""
+        run, opening = self._run, not self._run.moves
+        # A user's protocol need not handle `Recall`.
+        if self._odds(0.03) and not is_own(run.testbed.system.protocol):
+            run.apply(Move(group[0], Action.RESTART))
+        if self._focused or self._odds(0.6):
+            for index in group:
+                for number in self._chance.sample((0, 1), 2):
+                    run.apply(Move(index, Action.JUSTIFY, number=number))
+        if self._odds(0.1 if opening else 0.5):
+            self._time_out(group if self._odds(0.7) else list(run.replicas))
+
+    def _time_out(self, group: list[int]) -> None:
+        """Let timers expire: of the hospitals that are behind, or else of all."""
+        replicas = self._run.replicas
+        top = max(replicas[index].round for index in group)
+        behind = [i for i in group if replicas[i].round < top and replicas[i].timers]
+        for index in behind if behind and self._odds(0.8) else group:
+            for _ in range(_STALE_TIMERS_MAX):
+                running = len(replicas[index].timers)
+                if self._run.apply(Move(index, Action.TIMEOUT)):
+                    break
+                if len(replicas[index].timers) >= running > 0:
+                    self._waiting[index] = len(replicas[index].signed)
+                    break
+
+    def _exchange(self, receiver: int) -> list[Move]:
+        lies = [each for each in self._lies_to(receiver) if each not in self._told]
+        self._told.update(lies)
+        moves = [*lies, *self._deliveries(receiver)]
+        if self._odds(self._tactics.noise):
+            moves += self._noise(receiver)
+        if self._tactics.shuffles:
+            self._chance.shuffle(moves)
+        return moves
+
+    def _deliveries(self, receiver: int) -> Iterator[Move]:
+        tactics = self._tactics
+        target = tactics.targets[receiver]
+        current = self._run.replicas[receiver].round
+        oldest = 0 if tactics.late else current
+        for move, features in self._run.pending[receiver].items():
+            held = (
+                move.round < oldest
+                or (tactics.isolates and move.sender not in tactics.targets)
+                or (tactics.censors and features.values and target not in features.values)
+                or self._odds(tactics.delay)
+            )
+            recalled = tactics.recalls and move.round < current and features.values == {target}
+            if recalled or not held:
+                yield move
+
+    def _lies_to(self, receiver: int) -> Iterator[Move]:
+        run, tactics = self._run, self._tactics
+        if not run.liars.names:
+            return
+        replica, own = run.replicas[receiver], tactics.targets[receiver]
+        top = max(run.replicas[index].round for index in tactics.targets)
+        # A waiting hospital may have entered the next round without signing anything.
+        if tactics.early or self._waiting.get(receiver) == len(replica.signed):
+            top = max(top, replica.round + 1)
+        if self._focused and not run.decisions:
+            own = self._favourite(top) or own
+        rounds = sorted({0 if tactics.late else top, replica.round, top})
+        values = dict.fromkeys((own, *value_digests()[:2])) if tactics.recants else (own,)
+        for current, target in product(rounds, values):
+            if (current, target) not in self._lies:
+                self._lies[current, target] = list(self._draw_lies(current, target))
+            for number in self._lies[current, target]:
+                yield Move(receiver, Action.LIE, 0, current, number)
+        if tactics.echoes:
+            for features, number, _ in replica.sent[-2:]:
+                yield Move(receiver, Action.ECHO, receiver, features.round, number)
+
+    def _favourite(self, current: int) -> Digest | None:
+        """The value that the group already supports in a round, if it is only one."""
+        latest = (
+            e for index in self._tactics.targets for e in self._run.replicas[index].signed[-1:]
+        )
+        values = {value for each in latest if each.round == current for value in each.values}
+        return values.pop() if len(values) == 1 and values <= set(value_digests()) else None
+
+    def _draw_lies(self, current: int, target: Digest) -> Iterator[int]:
+        """At most one lie of each kind."""
+        lies = self._run.lies
+        for kind, numbers in lies.supporting(current, target).items():
+            if self._odds(self._tactics.lying * _FINAL_KINDS.get(kind, 1)):
+                number = numbers[0] if self._odds(0.35) else self._chance.choice(numbers)
+                abstains = not values_of(lies.of_round(current)[number].statement)
+                yield numbers[0] if abstains and self._focused else number
+
+    def _noise(self, receiver: int) -> Iterator[Move]:
+        """Any lie of an earlier or a later round, and a duplicate or copy of any message."""
+        run, chance = self._run, self._chance
+        current = chance.randint(0, run.replicas[receiver].round + 2)
+        if lies := run.lies.of_round(current):
+            yield Move(receiver, Action.LIE, 0, current, chance.randrange(len(lies)))
+        sender = chance.choice(list(run.replicas))
+        if sender != receiver and run.replicas[sender].sent:
+            features, number, _ = chance.choice(run.replicas[sender].sent)
+            action = chance.choice((Action.HEAR, Action.ECHO, Action.FLIP))
+            yield Move(receiver, action, sender, features.round, number)
+
+
+def prepare_testbed(system: System, *, live: bool = False) -> Testbed:
+    """Prepare a system for attacks. Termination is checked if asked for, and for PBFT and SCP."""
+    samples = _sample_messages(system) if is_own(system.protocol) else ()
+    return Testbed(system, samples, live=live or system.protocol in ("pbft", "scp"))
+
+
+def _sample_messages(system: System) -> list[OwnStatement]:
+    """The messages that a user's protocol sends in some runs without liars."""
+    testbed, count = Testbed(system), len(system.hospitals)
+    chance = Random(0)  # noqa: S311 (no secret; fixed, so that ids do not depend on the seed)
+    with suppress(OwnCodeError):  # the search meets it again, and reports it with a schedule
+        for _ in range(max(2, _SAMPLING_WORK // count**2)):
+            run = execute(testbed, Schedule(draw_setup(count, 0, chance)))
+            for _ in range(3):
+                Episode(run, chance).play()
+            run.heal()
+    samples = [each for each in testbed.table if isinstance(each, OwnStatement)]
+    samples.sort(key=lambda each: (each.round, each.value is None))
+    return list({(each.phase, each.value is None, each.more): each for each in samples}.values())

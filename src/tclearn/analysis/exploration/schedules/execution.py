@@ -1,0 +1,271 @@
+"""One run under attack: plays moves on the honest hospitals, and checks the properties."""
+
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from functools import cache, partial
+from typing import Final
+
+from tclearn.config.faults.equivocation import equivocated
+from tclearn.consensus.messages import Input, Justified, Node, Propose, Recall
+from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.statements import OwnStatement, Statement, sort_of
+from tclearn.consensus.validity import JudgingNode, Timeouts
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.consensus_only.properties import (
+    Property,
+    Violation,
+    invalid_decision,
+    violation_of,
+)
+from tclearn.simulation.engine.nodes import unjudged
+
+from ..system import VALUES, System, opening, value_digests
+from .features import Features, FeatureTable
+from .lies import Liars, Lies, proposals
+from .replica import Replica, receipts, signed_in
+from .schedule import LIAR, REJECTS, Action, Move, Schedule, Setup
+
+TIMEOUTS_MAX: Final = 24
+"""Timeouts within which a healed network must decide, plus four for each liar that may lead."""
+_TIMEOUTS_AFTER_DECISION: Final = 1
+"""Timeouts that are still played once a hospital has decided."""
+_EXCHANGES_MAX: Final = 100
+"""Exchanges of messages between two timeouts; a protocol may never fall silent."""
+
+Observer = Callable[[Move | None, Sequence[Input], Replica], None]
+"""Called after a hospital has taken inputs; the move is None at the opening."""
+
+
+class Testbed:
+    """Everything that the runs of one system share."""
+
+    def __init__(
+        self, system: System, samples: Sequence[OwnStatement] = (), *, live: bool = False
+    ) -> None:
+        """Prepare a system; `samples` are for `Lies`, and `live` asks to check termination."""
+        self.system = system
+        self.live = live
+        self.hospitals = system.hospitals
+        self.trust = Trust(system.quorum_sets)
+        self.table = FeatureTable()
+        self.opening = cache(partial(opening, system))
+        self.lies = cache(lambda slot: Lies(system.protocol, slot, samples))
+
+
+class Execution:
+    """A run. It ignores all moves after the first violation."""
+
+    def __init__(self, testbed: Testbed, setup: Setup, observer: Observer | None = None) -> None:
+        self.testbed = testbed
+        self.setup = setup
+        self.begin = testbed.opening(setup.leader)
+        self.lies: Lies = testbed.lies(self.begin.slot)
+        roles = list(zip(testbed.hospitals, setup.roles, strict=True))
+        self.liars = Liars(tuple(name for name, role in roles if role == LIAR), testbed.trust)
+        self.replicas = {
+            index: Replica(name, self._node(name), testbed.table, accepts=role != REJECTS)
+            for index, (name, role) in enumerate(roles)
+            if role != LIAR
+        }
+        """The honest hospitals, by position."""
+        self._honest = tuple(self.replicas.values())
+        self._lying = testbed.trust.members(self.liars.names)
+        self.blocked = any(testbed.trust.blocks(e.hospital, self._lying) for e in self._honest)
+        """Whether the liars block a hospital: then validity and termination are not promised."""
+        self.pending: dict[int, dict[Move, Features]] = {index: {} for index in self.replicas}
+        """By receiver, the undelivered messages in the order in which they were sent."""
+        self.moves: list[Move] = []
+        self.transitions: set[Hashable] = set()
+        """The milestones of each two consecutive statements, and whether the round rose."""
+        self.violation: Violation | None = None
+        self._justified: set[Digest] = set()
+        self._known: dict[int, set[int]] = {index: set() for index in self.replicas}
+        self._healed_at = 0
+        self._observer = observer
+
+    def play(self, schedule: Schedule) -> None:
+        """Open the slot and play a schedule of this setup."""
+        for index in self.replicas:
+            self._give(index, None, (self.begin, *self._first_inputs(index)))
+        for move in schedule.moves:
+            self.apply(move)
+        if schedule.heals:
+            self.heal()
+
+    def schedule(self) -> Schedule:
+        """The schedule that repeats this run up to here."""
+        if self.violation is not None and self.violation.property is Property.TERMINATION:
+            return Schedule(self.setup, tuple(self.moves[: self._healed_at]), heals=True)
+        return Schedule(self.setup, tuple(self.moves))
+
+    @property
+    def decisions(self) -> list[Digest]:
+        """The decision of each honest hospital that has one."""
+        return [each.decided for each in self._honest if each.decided is not None]
+
+    @property
+    def over(self) -> bool:
+        """Whether a property is violated or every honest hospital has decided."""
+        return self.violation is not None or len(self.decisions) == len(self._honest)
+
+    def apply(self, move: Move) -> bool:
+        """Play a move, and return whether its receiver sent or decided anything."""
+        if self.violation is not None or not (events := self._inputs(move)):
+            return False
+        self.moves.append(move)
+        return self._give(move.receiver, move, events)
+
+    def heal(self) -> None:
+        """Silence the liars and deliver everything; timers expire only when nothing is in transit.
+
+        One decision counts as termination, since a run passes its certificate to the others.
+        """
+        self._healed_at = len(self.moves)
+        for number, value in enumerate(value_digests()):
+            for index in self.replicas if value in self._justified else ():
+                self.apply(Move(index, Action.JUSTIFY, number=number))
+        previous = None
+        for count in range(TIMEOUTS_MAX + 4 * len(self.liars.names)):
+            self._deliver_all()
+            waiting = {i: e.round for i, e in self.replicas.items() if e.timers and not e.decided}
+            settled = self.decisions or self.blocked
+            if not waiting or self.violation or (settled and count >= _TIMEOUTS_AFTER_DECISION):
+                break
+            # Timeouts grow with the round, so hospitals that are behind catch up first.
+            lowest = min(waiting.values())
+            for index, number in waiting.items():
+                if number == lowest or waiting == previous:
+                    self.apply(Move(index, Action.TIMEOUT))
+            previous = waiting
+        # A restarted hospital depends on the state sync of a run, which is not played here.
+        excused = self.blocked or self._played(Action.RESTART)
+        if self.testbed.live and not (self.violation or self.decisions or excused):
+            reason = "no honest hospital decided after the network had healed"
+            self.violation = Violation(Property.TERMINATION, reason)
+
+    def _deliver_all(self) -> None:
+        for _ in range(_EXCHANGES_MAX):
+            moves = [move for waiting in self.pending.values() for move in waiting]
+            if not moves or self.violation:
+                return
+            for move in moves:
+                self.apply(move)
+
+    def _played(self, action: Action) -> bool:
+        return any(move.action is action for move in self.moves)
+
+    def _node(self, hospital: NodeId) -> Node:
+        system = self.testbed.system
+        if not self.setup.judged:
+            return unjudged(system.make(hospital))
+        timeouts = Timeouts(system.timeout_us, system.timeout_us)
+        return JudgingNode(hospital, self.testbed.trust, timeouts, system.make(hospital))
+
+    def _first_inputs(self, index: int) -> Sequence[Input]:
+        if not self.setup.judged:
+            return self._justify(index, VALUES.index(self.setup.roles[index]))
+        made = proposals(self.begin.slot)[0]
+        propose = Propose(made.slot, made.candidate, made.accepted, made.rejected)
+        return (propose,) if index == self.setup.leader else ()
+
+    def _justify(self, index: int, number: int) -> Sequence[Input]:
+        values = () if self.setup.judged else value_digests()[number : number + 1]
+        if number in self._known[index]:
+            return ()
+        self._known[index].add(number)
+        self._justified.update(values)
+        return [Justified(self.begin.slot, value) for value in values]
+
+    def _inputs(self, move: Move) -> Sequence[Input]:
+        replica = self.replicas[move.receiver]
+        match move.action:
+            case Action.HEAR | Action.ECHO | Action.FLIP:
+                return self._message(move)
+            case Action.LIE:
+                lies = self.lies.of_round(move.round)
+                if move.number >= len(lies) or not self.liars.names:
+                    return ()
+                transcript = partial(signed_in, self._honest)
+                return receipts(self.liars.tell(lies[move.number], replica.hospital, transcript))
+            case Action.TIMEOUT:
+                return replica.next_timeout(self.begin.slot)
+            case Action.JUSTIFY:
+                return self._justify(move.receiver, move.number)
+            case Action.RESTART:
+                self._known[move.receiver].clear()
+                return self._restart(replica)
+
+    def _message(self, move: Move) -> Sequence[Input]:
+        for features, number, events in reversed(self.replicas[move.sender].sent):
+            if number == move.number and features.round == move.round:
+                if move.action is Action.HEAR:
+                    self.pending[move.receiver].pop(move, None)
+                    return events
+                said = features.statement
+                if move.action is Action.FLIP:
+                    said = equivocated(said, value_digests()[:2])
+                return receipts(self.liars.sign(said))
+        return ()
+
+    def _restart(self, replica: Replica) -> Sequence[Input]:
+        replica.node, replica.timers = self._node(replica.hospital), ()
+        latest: dict[Hashable, Statement] = {}
+        for each in reversed(replica.signed):
+            latest.setdefault(sort_of(each.statement), each.statement)
+        return self.begin, Recall(tuple(reversed(latest.values())))
+
+    def _give(self, index: int, move: Move | None, events: Sequence[Input]) -> bool:
+        replica = self.replicas[index]
+        sent, decided, accused = replica.sent, replica.decided, replica.accused
+        replica.take(events)
+        if self._observer is not None:
+            self._observer(move, events, replica)
+        if replica.sent is not sent:
+            self._post(index, len(sent))
+        if replica.broken or replica.decided != decided or replica.accused != accused:
+            self.violation = self.violation or violation_of(self._honest) or self._invalid()
+        return replica.sent is not sent or replica.decided != decided
+
+    def _post(self, sender: int, first: int) -> None:
+        sent = self.replicas[sender].sent
+        for position in range(first, len(sent)):
+            features, number, _ = sent[position]
+            before = sent[max(0, position - 1)].features
+            advances = features.round > before.round
+            self.transitions.add((before.milestones, advances, features.milestones))
+            for receiver, waiting in self.pending.items():
+                if receiver != sender:
+                    waiting[Move(receiver, Action.HEAR, sender, features.round, number)] = features
+
+    def _invalid(self) -> Violation | None:
+        if self.blocked or not self.decisions:
+            return None
+        valid = set(self._judged_values()) if self.setup.judged else self._justified
+        return invalid_decision(self._honest, valid)
+
+    def _judged_values(self) -> Iterator[Digest]:
+        """The outcomes that the honest verdicts justify, together with any verdicts of liars."""
+        trust = self.testbed.trust
+        if self._played(Action.TIMEOUT):
+            yield self.begin.absent
+        made = proposals(self.begin.slot)
+        for proposal in made[:1] if self.setup.leader in self.replicas else made:
+            for value, verdict, suffice in (
+                (proposal.accepted, "accept", trust.convinces),
+                (proposal.rejected, "reject", trust.blocks),
+            ):
+                judges = trust.members(
+                    each.hospital
+                    for each in self._honest
+                    if each.accepts == (verdict == "accept")
+                    and any((verdict, proposal.candidate) in s.milestones for s in each.signed)
+                )
+                if any(suffice(each.hospital, judges | self._lying) for each in self._honest):
+                    yield value
+
+
+def execute(testbed: Testbed, schedule: Schedule, observer: Observer | None = None) -> Execution:
+    """Play a schedule from the opening of the slot."""
+    execution = Execution(testbed, schedule.setup, observer)
+    execution.play(schedule)
+    return execution

@@ -1,0 +1,124 @@
+"""One honest hospital under attack: its node, and a record of all that the node has done."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from tclearn.consensus.errors import ConsensusError
+from tclearn.consensus.messages import (
+    Accuse,
+    AskValidation,
+    Broadcast,
+    CancelTimer,
+    Externalize,
+    Input,
+    Node,
+    Output,
+    Receive,
+    Record,
+    Reject,
+    SetTimer,
+    TimerExpired,
+    Validated,
+)
+from tclearn.consensus.proofs.forensics import Signed
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.consensus_only.values import reason_of
+
+from .features import Features, FeatureTable
+
+
+class Sent(NamedTuple):
+    """A broadcast."""
+
+    features: Features
+    number: int
+    """Its position among the sender's broadcasts of the same round."""
+    events: tuple[Receive, ...]
+    """The inputs of a receiver: supporting statements, then the statement itself."""
+
+
+@dataclass(slots=True, eq=False)
+class Replica:
+    """Carries out a node's outputs. The record is immutable values, so a shallow copy saves it."""
+
+    hospital: NodeId
+    node: Node
+    table: FeatureTable
+    accepts: bool = True
+    """Its verdict on any candidate."""
+    signed: tuple[Features, ...] = ()
+    sent: tuple[Sent, ...] = ()
+    round: int = 0
+    """The highest round in which it has signed a statement."""
+    timers: tuple[tuple[int, str], ...] = ()
+    """The microseconds left and the name of each running timer, the next one first."""
+    decided: Digest | None = None
+    accused: frozenset[NodeId] = frozenset()
+    broken: str | None = None
+
+    def take(self, events: Iterable[Input]) -> None:
+        """Give the node some inputs."""
+        try:
+            for event in events:
+                for output in self.node.step(event):
+                    self._carry_out(output)
+        except ConsensusError as error:
+            self._breaks(f"failed: {error}")
+
+    def next_timeout(self, slot: int) -> tuple[TimerExpired, ...]:
+        """Advance this hospital's clock to its next timer, and return the input for the node."""
+        if not self.timers:
+            return ()
+        (passed_us, name), *later = self.timers
+        self.timers = tuple((left_us - passed_us, each) for left_us, each in later)
+        return (TimerExpired(slot, name),)
+
+    def _carry_out(self, output: Output) -> None:
+        match output:
+            case Record():
+                self._sign(self.table[output.statement])
+            case Broadcast():
+                features = self.table[output.statement]
+                number = sum(each.features.round == features.round for each in self.sent)
+                signed = (*output.supporting, (self.hospital, features.statement))
+                self.sent += (Sent(features, number, receipts(signed)),)
+            case Reject():
+                pass
+            case Accuse():
+                self.accused |= {output.node}
+            case SetTimer() | CancelTimer():
+                timers = [each for each in self.timers if each[1] != output.timer]
+                if isinstance(output, SetTimer):
+                    timers.append((output.delay_us, output.timer))
+                self.timers = tuple(sorted(timers))
+            case Externalize(value=value):
+                if self.decided not in (None, value):
+                    self._breaks("decided twice")
+                self.decided = self.decided or value
+            case AskValidation(slot=slot, candidate=candidate):
+                self.take([Validated(slot, candidate, self.accepts, reason_of(self.accepts), ())])
+
+    def _sign(self, features: Features) -> None:
+        for earlier in self.signed:
+            if reason := features.contradicts(earlier):
+                self._breaks(f"contradicted itself: {reason}")
+        self.signed += (features,)
+        self.round = max(self.round, features.round)
+
+    def _breaks(self, rule: str) -> None:
+        self.broken = self.broken or f"{self.hospital} {rule}"
+
+
+def receipts(signed: Iterable[Signed]) -> tuple[Receive, ...]:
+    """The inputs by which a node receives some statements."""
+    return tuple([Receive(*each) for each in signed])
+
+
+def signed_in(replicas: Iterable[Replica], number: int) -> Iterator[Signed]:
+    """The statements that some hospitals have signed in a round."""
+    for replica in replicas:
+        for each in replica.signed:
+            if each.round == number:
+                yield replica.hospital, each.statement

@@ -1,0 +1,354 @@
+"""The systematic search: every run of the lockstep class of `steps`, breadth first.
+
+Within a step the hospitals are independent, so each one's outcomes are computed once and then
+combined. Cases that lead to the same summaries and decisions are merged, and the first of
+them is continued on the real nodes: every violation is a real run. Once no hospital has a role,
+the placements of leader and liars are merged too. Without symmetry, only cases with equal snapshots
+of all nodes are merged. A brute-force twin in the tests checks the reductions.
+"""
+
+from collections import Counter
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import combinations, product
+from math import prod
+from typing import Final, NamedTuple, cast
+
+from tclearn.consensus.messages import Input, Restorable
+from tclearn.consensus.statements import values_of
+from tclearn.simulation.consensus_only.properties import Violation, violation_of
+
+from ..system import ExplorationError, check_small, interchangeable, value_digests
+from .execution import Execution, Testbed, execute
+from .lies import ROUND_MAX
+from .replica import Replica, receipts, signed_in
+from .schedule import LIAR, Action, Move, Schedule, Setup
+from .steps import STEPS, ProtocolStep
+
+STATES_MAX: Final = 300_000
+"""The most states after one step; beyond them the search ends as incomplete."""
+
+
+@dataclass(slots=True)
+class ClassCoverage:
+    """How much of the class a systematic search has covered."""
+
+    views: int
+    steps: int
+    """The steps of the class, over all placements of leader and liars."""
+    merged: bool = True
+    """Whether one case stands for all that leave the same statements to deliver."""
+    steps_done: int = 0
+    states: int = 0
+    """The states of the whole system that were continued."""
+    cases: int = 0
+    """The runs of the class that these stand for, in the placements that are finished."""
+
+    @property
+    def complete(self) -> bool:
+        """Whether the whole class is covered."""
+        return self.steps_done == self.steps
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Local:
+    """A state of one hospital, and how it came about."""
+
+    index: int
+    replica: Replica
+    snapshot: Hashable
+    first_value: str
+    moves: tuple[tuple[Move, ...], ...]
+    """The moves that it received in each step."""
+
+
+_Placement = tuple[int, tuple[int, ...]]
+"""The leader and the liars."""
+_Offers = tuple[dict[int, tuple[Move, ...]], ...]
+"""The moves that the liars and each honest sender offer, by the number of their inputs."""
+
+
+class _Outcome(NamedTuple):
+    """The choices of one hospital in a step that are merged under one key."""
+
+    key: int
+    choice: tuple[int, ...]
+    """The one that is continued: the numbers of its inputs."""
+    size: int
+
+
+@dataclass(slots=True)
+class _State:
+    """A state of all honest hospitals."""
+
+    placement: _Placement
+    hospitals: tuple[_Local, ...]
+    cases: int
+
+    @property
+    def replicas(self) -> tuple[Replica, ...]:
+        return tuple(each.replica for each in self.hospitals)
+
+
+@dataclass(slots=True)
+class _Frontier:
+    """The states after a step, by a key that is equal for the cases that are merged."""
+
+    states: dict[Hashable, _State] = field(default_factory=dict)
+    _numbers: dict[Hashable, int] = field(default_factory=dict)
+
+    def number(self, value: Hashable) -> int:
+        """A number from 1 that stands for a value, and is faster to hash."""
+        return self._numbers.setdefault(value, len(self._numbers) + 1)
+
+
+class SystematicSearch:
+    """Covers the class for one system, a number of liars and a number of views."""
+
+    def __init__(self, testbed: Testbed, faulty: int, views: int, *, symmetry: bool = True) -> None:
+        """Plan the search.
+
+        Raises:
+            ExplorationError: The protocol is not built in, or a bound is out of range.
+        """
+        system = testbed.system
+        check_small(system)
+        if system.protocol not in STEPS:
+            known = ", ".join(STEPS)
+            raise ExplorationError(f"--search systematic supports {known}; use '--search guided'")
+        if not 1 <= views <= ROUND_MAX:
+            raise ExplorationError(f"--views: expected 1 to {ROUND_MAX}, found {views}")
+        if faulty >= len(system.hospitals):
+            raise ExplorationError(
+                f"--faulty: expected an honest hospital, found {faulty} Byzantine hospitals"
+            )
+        self.testbed = testbed
+        self._symmetry = symmetry
+        self._views = views
+        self._uniform = symmetry and len(interchangeable(system.hospitals, system.quorum_sets)) == 1
+        self.steps = tuple(STEPS[system.protocol](views))
+        self.placements = tuple(self._placements(faulty))
+        self.progress = ClassCoverage(views, len(self.steps) * len(self.placements), symmetry)
+        self.found: tuple[Schedule, Violation] | None = None
+
+    def states(self) -> Iterator[tuple[int, tuple[Replica, ...]]]:
+        """Search, and yield each state with the number of steps behind it. Ends at a violation."""
+        together = self._uniform and not self.testbed.system.in_turn
+        for placements in [self.placements] if together else [[e] for e in self.placements]:
+            done = self.progress.steps_done
+            yield from self._states_of(placements)
+            if self.progress.steps_done < done + len(self.steps) * len(placements):
+                return
+
+    def _states_of(
+        self, placements: Sequence[_Placement]
+    ) -> Iterator[tuple[int, tuple[Replica, ...]]]:
+        runs = {each: list(self._openings(*each)) for each in placements}
+        states = [_State(each, _locals_of(run), 1) for each in runs for run in runs[each]]
+        for number, step in enumerate(self.steps):
+            frontier = _Frontier()
+            expansions = {each: self._expansion(runs[each][0], step, frontier) for each in runs}
+            for state in states:
+                yield number, state.replicas
+                for new in expansions[state.placement].expand(state):
+                    self._check(new)
+                if self.found is not None or len(frontier.states) > STATES_MAX:
+                    return
+            states = list(frontier.states.values())
+            self.progress.steps_done += len(placements)
+        self.progress.cases += sum(each.cases for each in states)
+        yield from ((len(self.steps), each.replicas) for each in states)
+
+    def _check(self, state: _State) -> None:
+        self.progress.states += 1
+        if self.found is None and (violation := violation_of(state.replicas)):
+            self.found = _schedule_of(state), violation
+
+    def _placements(self, faulty: int) -> Iterator[_Placement]:
+        system, count = self.testbed.system, len(self.testbed.hospitals)
+        liars = list(combinations(range(count), faulty))
+        if self._uniform and not system.in_turn:  # all that matters is whether the leader lies
+            liars = sorted({liars[0], liars[-1 if system.led else 0]})
+        return product(range(count if system.led and not self._uniform else 1), liars)
+
+    def _openings(self, leader: int, liars: tuple[int, ...]) -> Iterator[Execution]:
+        """Both values are justified at every honest hospital, in either order."""
+        everybody = range(len(self.testbed.hospitals))
+        for roles in product(*(LIAR if index in liars else "AB" for index in everybody)):
+            moves = tuple(
+                Move(index, Action.JUSTIFY, number="BA".index(role))
+                for index, role in enumerate(roles)
+                if role != LIAR
+            )
+            yield execute(self.testbed, Schedule(Setup(leader, "".join(roles)), moves))
+
+    def _expansion(self, run: Execution, step: ProtocolStep, frontier: _Frontier) -> "_Expansion":
+        system, count = self.testbed.system, len(self.testbed.hospitals)
+        later = () if step.chooses is None else range(step.chooses, self._views)
+        proposers = {(run.setup.leader + view) % count for view in later}
+        # Only PBFT's primaries and the leaders of SCP's nomination have roles.
+        nominates = system.led and step.round == 0 and run.setup.leader in run.replicas
+        anonymous = self._uniform and not system.in_turn and not nominates
+        return _Expansion(
+            run, step, frontier, proposers, merges=self._symmetry, anonymous=anonymous
+        )
+
+
+class _Expansion:
+    """The outcomes of one step for single hospitals, each computed once."""
+
+    def __init__(
+        self,
+        run: Execution,
+        step: ProtocolStep,
+        frontier: _Frontier,
+        proposers: set[int],
+        *,
+        merges: bool,
+        anonymous: bool,
+    ) -> None:
+        """Prepare a step; the first value matters only of `proposers`, which may lead later."""
+        self._run = run
+        self._step = step
+        self._proposers = proposers
+        self._merges = merges
+        self._anonymous = anonymous
+        self._states = frontier.states
+        self._number = frontier.number
+        primary = (run.setup.leader + step.round) % len(run.setup.roles)
+        self._lies = {
+            number: lie
+            for number, lie in enumerate(run.lies.of_round(step.round))
+            if run.liars.names and step.tells(lie.statement)
+            if values_of(lie.statement) <= set(value_digests()[:2])
+            if lie.change is None or primary not in run.replicas
+        }
+        self._inputs: dict[int, tuple[Input, ...]] = {}
+        self._kinds: dict[_Local, int] = {}
+        self._results: dict[Hashable, tuple[int, int]] = {}
+        self._outcomes: dict[Hashable, list[_Outcome]] = {}
+        self._successors: dict[Hashable, _Local] = {}
+
+    def expand(self, state: _State) -> Iterator[_State]:
+        """Add the successors of a state to the frontier, and yield those that are new."""
+        offers = [self._offers(each, state) for each in state.hospitals]
+        for outcomes in product(*map(self._outcomes_of, state.hospitals, offers)):
+            keys, choices, sizes = zip(*outcomes, strict=True)
+            key = tuple(sorted(keys)) if self._anonymous else (state.placement, keys)
+            if key in self._states:
+                self._states[key].cases += state.cases * prod(sizes)
+            else:
+                hospitals = tuple(map(self._successor, state.hospitals, offers, choices))
+                self._states[key] = _State(state.placement, hospitals, state.cases * prod(sizes))
+                yield self._states[key]
+
+    def _offers(self, local: _Local, state: _State) -> _Offers:
+        step, receiver = self._step, local.index
+        if step.delivers is None:
+            return ()
+        transcript = partial(signed_in, state.replicas)
+        offers: list[dict[int, tuple[Move, ...]]] = [{}]
+        for number, lie in self._lies.items():
+            told = receipts(self._run.liars.tell(lie, local.replica.hospital, transcript))
+            offers[0][self._register(told)] = (Move(receiver, Action.LIE, 0, step.round, number),)
+        for sender in state.hospitals:
+            if sender is not local and (sent := step.message(sender.replica)):
+                hear = partial(Move, receiver, Action.HEAR, sender.index)
+                number = self._register(tuple(event for each in sent for event in each.events))
+                offers.append({number: tuple(hear(e.features.round, e.number) for e in sent)})
+        return tuple(offers)
+
+    def _outcomes_of(self, local: _Local, offers: _Offers) -> list[_Outcome]:
+        if local not in self._kinds:
+            known = (
+                local.index,
+                local.snapshot,
+                local.replica.timers,
+                self._key(local, local.replica),
+            )
+            self._kinds[local] = self._number(known)
+        situation = self._kinds[local], *map(tuple, offers)
+        if situation not in self._outcomes:
+            picks = product(*((0, *each) for each in offers))
+            choices = [tuple(filter(None, picked)) for picked in picks]
+            # Longest first: playing a choice gives the results of its prefixes too.
+            results = [(*self._result(local, each), each) for each in reversed(choices)][::-1]
+            # Of merged choices, continue one with the most timers: it can reach the next view.
+            results.sort(key=lambda each: -each[1])
+            first = {key: choice for key, _, choice in reversed(results)}
+            sizes = Counter(key for key, _, _ in results)
+            self._outcomes[situation] = [_Outcome(key, first[key], n) for key, n in sizes.items()]
+        return self._outcomes[situation]
+
+    def _result(self, local: _Local, choice: tuple[int, ...]) -> tuple[int, int]:
+        """The key of a hospital after a choice, and the number of its timers."""
+        kind = self._kinds[local]
+        if (kind, choice) not in self._results:
+            for length, replica in enumerate(self._play(local, choice)):
+                if (kind, choice[:length]) not in self._results:
+                    exact = None if self._merges else _snapshot(replica)
+                    key = self._number((self._key(local, replica), exact))
+                    self._results[kind, choice[:length]] = key, len(replica.timers)
+        return self._results[kind, choice]
+
+    def _successor(self, local: _Local, offers: _Offers, choice: tuple[int, ...]) -> _Local:
+        moves = tuple(move for each in offers for number in choice for move in each.get(number, ()))
+        if self._step.delivers is None:
+            moves = (Move(local.index, Action.TIMEOUT),)
+        if (local, choice, moves) not in self._successors:
+            *_, replica = self._play(local, choice)
+            self._successors[local, choice, moves] = replace(
+                local, replica=replica, snapshot=_snapshot(replica), moves=(*local.moves, moves)
+            )
+        return self._successors[local, choice, moves]
+
+    def _play(self, local: _Local, choice: tuple[int, ...]) -> Iterator[Replica]:
+        """Yield the hospital before the first delivery, and after each one."""
+        replica = replace(local.replica)
+        cast(Restorable, replica.node).restore(local.snapshot)
+        if self._step.delivers is None:
+            replica.take(replica.next_timeout(self._run.begin.slot))
+        yield replica
+        for number in choice:
+            replica.take(self._inputs[number])
+            yield replica
+
+    def _key(self, local: _Local, replica: Replica) -> Hashable:
+        wronged = replica.accused.difference(self._run.liars.names)
+        checked = replica.decided, replica.broken, wronged
+        if not self._merges:
+            return checked, replica.signed, replica.timers
+        first_value = local.first_value if local.index in self._proposers else None
+        return checked, self._step.summary(replica), first_value
+
+    def _register(self, inputs: tuple[Input, ...]) -> int:
+        number = self._number(inputs)
+        self._inputs.setdefault(number, inputs)
+        return number
+
+
+def _snapshot(replica: Replica) -> Hashable:
+    return cast(Restorable, replica.node).snapshot()
+
+
+def _locals_of(run: Execution) -> tuple[_Local, ...]:
+    return tuple(
+        _Local(
+            index=index,
+            replica=replica,
+            snapshot=_snapshot(replica),
+            first_value=run.setup.roles[index],
+            moves=(tuple(move for move in run.moves if move.receiver == index),),
+        )
+        for index, replica in run.replicas.items()
+    )
+
+
+def _schedule_of(state: _State) -> Schedule:
+    leader, liars = state.placement
+    values = {each.index: each.first_value for each in state.hospitals}
+    roles = "".join(values.get(index, LIAR) for index in range(len(values) + len(liars)))
+    steps = zip(*(each.moves for each in state.hospitals), strict=True)
+    moves = tuple(move for step in steps for received in step for move in received)
+    return Schedule(Setup(leader, roles), moves)

@@ -1,0 +1,117 @@
+"""Runs the searches of `tclearn explore` within their limits, and collects the results."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Final
+
+from tclearn.simulation.consensus_only.run import without_collector
+
+from .findings import Found
+from .limits import Limit
+from .schedules.execution import Testbed
+from .schedules.guided import Coverage, GuidedSearch, scaled_runs
+from .schedules.schedule import Schedule
+from .schedules.systematic import ClassCoverage, SystematicSearch
+from .schedules.witness import minimised
+from .twins.case import Case
+from .twins.lockstep import Lockstep
+from .twins.search import BATCH, CaseCount, search
+from .twins.space import Space
+
+TWINS_CASES: Final = 30_000
+"""The default limit of the twins search."""
+GUIDED_RUNS: Final = 5_000
+"""The default limit of the guided search, for four hospitals."""
+
+
+@dataclass(slots=True)
+class Exploration:
+    """The results of one or more searches. None starts after a violation or a signal."""
+
+    stop: Callable[[], bool]
+    """Says whether the user has interrupted."""
+    show: Callable[[str, int, int | None], None]
+    """Receives the progress: a description, the work done, and the total if it is known."""
+    twins: CaseCount | None = None
+    guided: Coverage | None = None
+    systematic: ClassCoverage | None = None
+    found: Found[Case | Schedule] | None = None
+
+    @property
+    def complete(self) -> bool:
+        """Whether a search has covered its whole class. The guided search never does."""
+        if self.systematic is not None:
+            return self.systematic.complete
+        return self.twins is not None and self.twins.explored == self.twins.size
+
+    @property
+    def tried(self) -> bool:
+        """Whether any case was played."""
+        return bool(
+            (self.twins and self.twins.explored)
+            or (self.guided and self.guided.runs)
+            or (self.systematic and self.systematic.states)
+        )
+
+    def search_both(
+        self,
+        testbed: Testbed,
+        faulty: int,
+        lockstep: Lockstep,
+        space: Space,
+        limit: Limit,
+        *,
+        live: bool,
+    ) -> None:
+        """Run the guided and the twins search, each for half of a time limit.
+
+        The guided search finds more and goes first, unless the twins space is small.
+        """
+        if limit.seconds is not None:
+            limit = replace(limit, seconds=limit.seconds / 2)
+        if space.size <= BATCH:
+            self.search_twins(lockstep, space, limit, live=live)
+        self.search_guided(testbed, faulty, limit)
+        if space.size > BATCH:
+            self.search_twins(lockstep, space, limit, live=live)
+
+    def search_twins(self, lockstep: Lockstep, space: Space, limit: Limit, *, live: bool) -> None:
+        """Run the twins search; `live` asks to check termination."""
+        if self.found or self.stop():
+            return
+        limit = Limit(TWINS_CASES) if limit == Limit() else limit
+        total = min(space.size, limit.cases or space.size)
+
+        def show(done: CaseCount) -> None:
+            self.show(f"{done.explored:,} of {done.size:,} cases", done.explored, total)
+
+        report = search(lockstep, space, limit, live=live, stop=self.stop, show=show)
+        self.twins, self.found = report.coverage, report.found
+
+    def search_guided(self, testbed: Testbed, faulty: int, limit: Limit) -> None:
+        """Run the guided search."""
+        if self.found or self.stop():
+            return
+        if limit == Limit():
+            limit = Limit(scaled_runs(GUIDED_RUNS, len(testbed.hospitals), power=2))
+        guided, time_is_up = GuidedSearch(testbed, faulty, testbed.system.seed), limit.timer()
+        done = self.guided = guided.coverage
+        while not (self.found or done.runs == limit.cases or time_is_up() or self.stop()):
+            run = guided.attack()
+            self.show(f"{done.runs:,} runs, {done.states:,} states", done.runs, limit.cases)
+            if run.violation is not None:
+                self.show("minimising the counterexample", done.runs, limit.cases)
+                self.found = minimised(testbed, run.schedule(), run.violation, self.stop)
+
+    def search_systematic(self, systematic: SystematicSearch, limit: Limit) -> None:
+        """Run the systematic search; a limit on cases counts its states."""
+        done = self.systematic = systematic.progress
+        time_is_up = limit.timer()
+        with without_collector():
+            for _ in systematic.states():
+                spent = limit.cases is not None and done.states >= limit.cases
+                if spent or time_is_up() or self.stop():
+                    break
+                self.show(f"{done.states:,} states", done.steps_done, done.steps)
+        if systematic.found is not None:
+            self.found = minimised(systematic.testbed, *systematic.found)

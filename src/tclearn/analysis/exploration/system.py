@@ -1,0 +1,190 @@
+"""The system under exploration: a scenario's hospitals and protocol."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cache
+
+from tclearn.config.errors import SimulationError
+from tclearn.config.faults import Twin
+from tclearn.config.load import check_code
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.messages import Begin, Restorable
+from tclearn.consensus.protocols.scp.leaders import Electorate
+from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
+from tclearn.crypto.digest import Digest, digest
+from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.simulation.engine.nodes import me_of
+from tclearn.simulation.engine.protocols import protocol_kind
+
+HOSPITALS_MAX = 10
+"""The most hospitals of a search that enumerates its cases."""
+VALUES = "ABC"
+"""The names of the values, in the order of their digests."""
+_LABEL = "tclearn/exploration/v1"
+_TRIES_MAX = 1000
+"""The limit on seeds tried until SCP makes one hospital the first leader of all."""
+
+
+class ExplorationError(SimulationError):
+    """Something was asked to be explored that cannot be: a case, a limit or a system."""
+
+
+@dataclass(frozen=True, slots=True)
+class System:
+    """A small coalition that agrees on one slot."""
+
+    quorum_sets: Mapping[NodeId, QuorumSet]
+    """The quorum set of each hospital."""
+    protocol: str
+    timeout_us: int
+    """The first timeout of the protocol."""
+    make: Callable[[NodeId], Restorable]
+    """Makes the node of a hospital, or of its twin."""
+    authority: NodeId | None = None
+    """The hospital that decides for all, if there is one."""
+    seed: int = 0
+    """The seed of the samples."""
+
+    @property
+    def hospitals(self) -> tuple[NodeId, ...]:
+        """The hospitals in the order in which they lead and ids number them."""
+        return tuple(sorted(self.quorum_sets, key=natural))
+
+    @property
+    def led(self) -> bool:
+        """Whether one hospital goes first."""
+        return protocol_kind(self.protocol).turns is not None
+
+    @property
+    def in_turn(self) -> bool:
+        """Whether the others follow it one after the other, and not by lot."""
+        return protocol_kind(self.protocol).turns == "order"
+
+
+def system_of(scenario: Scenario) -> System:
+    """Take from a scenario what agreement alone needs.
+
+    Raises:
+        ExplorationError: Members change.
+    """
+    if scenario.notices:
+        raise ExplorationError(
+            "an exploration covers one round; remove 'notices' from the scenario"
+        )
+    check_code(scenario)
+    section = scenario.protocol
+    quorum_sets = declared_quorum_sets(section, scenario.hospitals)
+    trust = Trust(quorum_sets)
+    kind = protocol_kind(section.name)  # one for all: their states are compared
+    return System(
+        quorum_sets,
+        section.name,
+        section.round_timeout_us,
+        lambda node: kind.make(me_of(section, node, trust), section.arguments),
+        section.authority,
+        scenario.seed,
+    )
+
+
+def check_small(system: System) -> None:
+    """Refuse a system whose cases cannot be enumerated.
+
+    Raises:
+        ExplorationError: It has too many hospitals.
+    """
+    if (count := len(system.hospitals)) > HOSPITALS_MAX:
+        raise ExplorationError(
+            f"expected at most {HOSPITALS_MAX} hospitals, found {count}; "
+            "use '--search guided' for larger coalitions"
+        )
+
+
+def faulty_count(scenario: Scenario, asked: int | None = None) -> int:
+    """The number of liars: as asked, else the scenario's twins, else less than a third, or 1.
+
+    Raises:
+        ExplorationError: The number is out of range.
+    """
+    if asked is not None:
+        if not 0 <= asked <= len(scenario.hospitals):
+            wanted = f"0 to {len(scenario.hospitals)}"
+            raise ExplorationError(f"--faulty: expected {wanted}, found {asked}")
+        return asked
+    twinned = {fault.hospital for fault in scenario.faults if isinstance(fault, Twin)}
+    return len(twinned) or max(1, (len(scenario.hospitals) - 1) // 3)
+
+
+@cache
+def value_digests() -> tuple[Digest, ...]:
+    """The values that a slot may be decided for, ascending."""
+    return tuple(sorted(digest(_LABEL, ["value", name]) for name in VALUES))
+
+
+def opening(system: System, leader: int | None) -> Begin:
+    """Open a slot that a hospital leads: the first view of PBFT, the first round of SCP's lots."""
+    hospitals = system.hospitals
+    absent = digest(_LABEL, ["absent"])
+    first = leader or 0
+    # The hospitals take turns by slot: `consensus.leaders.leader_of`.
+    slot = first + 1
+    previous = _lots(system, slot, hospitals[first]) if system.protocol == "scp" else absent
+    return Begin(slot, hospitals[first], absent, previous)
+
+
+def _lots(system: System, slot: int, leader: NodeId) -> Digest:
+    """A seed of the lots under which a hospital alone leads as many as possible at first."""
+    trust = Trust(system.quorum_sets)
+    electorates = [Electorate.of(node, trust) for node in trust.nodes]
+    best, most = digest(_LABEL, ["lots", 0]), -1
+    for number in range(_TRIES_MAX):
+        previous = digest(_LABEL, ["lots", number])
+        led = sum(each.leaders(slot, previous, 1) == {leader} for each in electorates)
+        if led > most:
+            best, most = previous, led
+        if most == len(electorates):
+            break
+    return best
+
+
+def instance_names(hospitals: Sequence[NodeId], twins: Sequence[int]) -> tuple[str, ...]:
+    """The names of a case's instances: the hospitals, then the twins."""
+    return (*hospitals, *(f"{hospitals[twin]}/twin" for twin in twins))
+
+
+def interchangeable(
+    hospitals: Sequence[NodeId], quorum_sets: Mapping[NodeId, QuorumSet]
+) -> tuple[tuple[int, ...], ...]:
+    """The classes of interchangeable hospitals, by their positions.
+
+    Others must treat two such hospitals the same, and their own quorum sets must agree too.
+    """
+    classes: list[list[int]] = []
+    for index, hospital in enumerate(hospitals):
+        for found in classes:
+            if _may_be_exchanged(hospitals[found[0]], hospital, quorum_sets):
+                found.append(index)
+                break
+        else:
+            classes.append([index])
+    return tuple(tuple(found) for found in classes)
+
+
+def _may_be_exchanged(
+    first: NodeId, second: NodeId, quorum_sets: Mapping[NodeId, QuorumSet]
+) -> bool:
+    names = {first: second, second: first}
+    return all(
+        quorum_set_digest(_renamed(quorum_set, names))
+        == quorum_set_digest(quorum_sets[names.get(owner, owner)])
+        for owner, quorum_set in quorum_sets.items()
+    )
+
+
+def _renamed(quorum_set: QuorumSet, names: Mapping[NodeId, NodeId]) -> QuorumSet:
+    return QuorumSet(
+        quorum_set.threshold,
+        tuple(names.get(each, each) for each in quorum_set.validators),
+        tuple(_renamed(inner, names) for inner in quorum_set.inner_sets),
+    )

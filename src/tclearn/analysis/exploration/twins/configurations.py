@@ -1,0 +1,109 @@
+"""The state of a case between two rounds, and the parts of a round."""
+
+from collections.abc import Hashable
+from dataclasses import dataclass, field
+
+from tclearn.consensus.messages import Begin, Justified
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.consensus_only.properties import Violation
+
+from .case import Cut, Mutation
+from .instance import Inputs, State, Step
+
+ROUNDS_PLAYED_MAX = 200
+"""Rounds after which a case that goes on is left undecided."""
+Mail = tuple[tuple[int, Inputs], ...]
+"""The pending messages of an instance with their senders, in order of sending."""
+
+
+@dataclass(frozen=True, slots=True)
+class Pace:
+    """The timing of rounds."""
+
+    patience: int = 4
+    """How many rounds the protocol's first timeout lasts."""
+    loses: bool = False
+    """Whether messages across a cut are lost; they wait otherwise."""
+    free: bool = False
+    """Whether all values of the case are justified everywhere from the start, the own one first;
+    otherwise only once the network has healed."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Roster:
+    """The instances of a case."""
+
+    begin: Begin
+    """How the slot opens."""
+    names: tuple[str, ...]
+    """Their names: the hospitals, then the twins."""
+    hospitals: tuple[NodeId, ...]
+    """Their hospitals."""
+    honest: tuple[int, ...]
+    """Those whose hospital runs once."""
+    peers: tuple[tuple[int, ...], ...]
+    """The peers of each: all instances of other hospitals."""
+
+
+@dataclass(slots=True, eq=False)
+class Configuration:
+    """The state of a case after a round. Equal configurations are one object."""
+
+    roster: Roster
+    """The instances."""
+    states: tuple[State, ...]
+    """The state of each instance."""
+    mail: tuple[Mail, ...]
+    """The pending messages of each."""
+    now_us: int
+    """The time of the round."""
+    round_number: int
+    """Its number; 0 is the opening."""
+    violation: Violation | None
+    """The violation, if there is one."""
+    next: dict[Hashable, "Configuration"] = field(default_factory=dict)
+    """The next configuration, by the faults of the next round."""
+    end: "Configuration | None" = None
+    """The final configuration without further partitions."""
+
+    @property
+    def undecided(self) -> tuple[int, ...]:
+        """The honest instances that have not decided."""
+        return tuple(each for each in self.roster.honest if self.states[each].decided is None)
+
+    @property
+    def over(self) -> bool:
+        """Whether nothing that matters is left to happen."""
+        if self.violation is not None or not self.undecided:
+            return True
+        idle = not any(self.mail) and not any(state.timers for state in self.states)
+        return idle or self.round_number >= ROUNDS_PLAYED_MAX
+
+
+@dataclass(frozen=True, slots=True)
+class RoundFaults:
+    """The faults of one round."""
+
+    cut: Cut = ()
+    """The instances that are cut off."""
+    mutation: Mutation | None = None
+    """The mutation of a statement of this round."""
+    spread: tuple[tuple[Justified, ...], ...] = ()
+    """The values justified at each instance from this round on, if they change."""
+
+
+PLAIN = RoundFaults()
+"""A round of which nothing is to be said."""
+
+
+@dataclass(frozen=True, slots=True)
+class Round:
+    """The events of a round, for a trace."""
+
+    faults: RoundFaults
+    arrived: tuple[tuple[Inputs, ...], ...]
+    """The inputs of each instance."""
+    steps: tuple[Step | None, ...]
+    """The step of each; None if it had no input."""
+    after: Configuration
+    """The configuration after it."""

@@ -1,0 +1,422 @@
+"""One instance of a case: the runtime's host, stepped and restored on demand.
+
+No time passes within a step. Messages are kept for the next round, and timers expire when the round
+says so. The values to agree on are assigned.
+
+Nodes are pure, so a step depends only on the state, the time and the inputs. `States` computes each
+step once; the two instances of a hospital share their states.
+"""
+
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, ClassVar
+
+from tclearn.consensus.errors import ConsensusError
+from tclearn.consensus.messages import (
+    Accuse,
+    Begin,
+    Input,
+    Justified,
+    Receive,
+    Restorable,
+    Validated,
+)
+from tclearn.consensus.proofs.forensics import Signed, contradiction
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.engine.context import RunContext
+from tclearn.simulation.engine.host import Host
+from tclearn.simulation.engine.instances import InstanceConfig
+from tclearn.simulation.engine.network import Traffic
+from tclearn.simulation.engine.nodes import unjudged
+from tclearn.simulation.engine.payload import (
+    NO_COST,
+    Cost,
+    Effects,
+    Finished,
+    MemoryPayload,
+    Message,
+    Opening,
+    SyncRequest,
+)
+from tclearn.simulation.engine.timers import Due
+from tclearn.simulation.engine.trace import Word
+
+from ..system import System
+
+_RINGS_MAX = 1000
+"""Timers that may run out at one time at one instance: more would be a fault of the protocol."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Inputs:
+    """The inputs that a receiver gives its node at once; equal ones are one object."""
+
+    events: tuple[Input, ...]
+    """In order."""
+    slot: ClassVar[None] = None
+    size_bytes: ClassVar[int] = 0
+    waiting: ClassVar[bool] = False
+
+
+@dataclass(frozen=True, slots=True)
+class Outgoing:
+    """A statement that was sent, with those of others that are to be taken in first."""
+
+    node: NodeId
+    """The signer."""
+    statement: Statement
+    supporting: tuple[Signed, ...] = ()
+    """See `Broadcast`."""
+    slot: ClassVar[None] = None
+    size_bytes: ClassVar[int] = 0
+    waiting: ClassVar[bool] = False
+
+
+@dataclass(frozen=True, slots=True)
+class InstanceSnapshot:
+    """The state of an instance between two rounds."""
+
+    hospital: NodeId
+    """Its hospital."""
+    slot: int
+    """The open slot."""
+    node: Hashable
+    """Its node."""
+    timers: tuple[Due, ...]
+    """Its timers, in order of expiry."""
+    decided: Digest | None
+    """Its first decision."""
+    signed: tuple[Statement, ...]
+    """Everything it signed, in order."""
+    accused: frozenset[NodeId]
+    """The hospitals that it caught equivocating."""
+    broken: str | None
+    """The rule that this instance broke by itself."""
+
+
+class AssignedValues(MemoryPayload):
+    """A `runtime.payload.Payload` whose justified values are assigned from outside."""
+
+    def __init__(self, hospital: NodeId, opening: Opening) -> None:
+        self.slot = opening.slot
+        """The slot that is open, or was."""
+        self.decision: Digest | None = None
+        self.signed: list[Statement] = []
+        self.accused: set[NodeId] = set()
+        self.broken: str | None = None
+        self._hospital = hospital
+        self._opening = opening
+
+    def decide(self, _: str, __: int, value: Digest) -> None:
+        """Note a decision of the node."""
+        if self.decision is not None and self.decision != value:
+            self.broken = self.broken or f"{self._hospital} decided twice"
+        self.decision = self.decision or value
+
+    def open(self) -> Opening | Finished:
+        """Open the one slot, as long as it is not decided."""
+        if self.decision is None:
+            return self._opening
+        return Finished(self.slot + 1, helps=True)
+
+    def describe(self, message: Message) -> Mapping[str, Word] | None:
+        """Nobody keeps a trace."""
+        return None
+
+    def handle(self, sender: str, message: Message) -> Effects:
+        """Give the node what came."""
+        return message.events if isinstance(message, Inputs) else ()
+
+    def due(self, key: str, slot: int | None) -> Effects:
+        """Nothing was asked for."""
+        return ()
+
+    def record(self, statement: Statement) -> None:
+        """Keep a statement, and look whether it contradicts an earlier one."""
+        for earlier in self.signed:
+            reason = contradiction(earlier, statement)
+            if reason is not None:
+                self.broken = self.broken or f"{self._hospital} contradicted itself: {reason}"
+        if statement not in self.signed:
+            self.signed.append(statement)
+
+    def said(self) -> Sequence[Statement]:
+        """Nothing: no instance crashes."""
+        return ()
+
+    def wrap(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Outgoing:
+        """The message for a statement."""
+        return Outgoing(self._hospital, statement, tuple(supporting))
+
+    def lie(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Outgoing:
+        """The message for a lie; lies are made between two rounds."""
+        return self.wrap(statement, supporting, again=again)
+
+    def values(self) -> Sequence[Digest]:
+        """None that a liar would name."""
+        return ()
+
+    def validate(self, candidate: Digest) -> tuple[Cost, Validated] | None:
+        """There are no candidates."""
+        return None
+
+    def accuse(self, accusation: Accuse) -> None:
+        """Note whom the node has caught."""
+        self.accused.add(accusation.node)
+
+    def decided(self, value: Digest) -> Effects:
+        """A decision is all there is to show."""
+        return ()
+
+    def serve(self, request: SyncRequest) -> tuple[Cost, None]:
+        """Nobody asks."""
+        return NO_COST, None
+
+
+class StoppedClock:
+    """A clock without events; each round checks for itself which timers are due."""
+
+    now_us = 0
+
+    def call(self, *what: Any, **named: Any) -> None:
+        """Schedule nothing."""
+
+    def cancel(self, owner: object) -> None:
+        """Cancel nothing."""
+
+
+class Outbox:
+    """The network of one instance: keeps what it says."""
+
+    def __init__(self) -> None:
+        self.sent: list[Outgoing] = []
+        self.receive: Callable[[str, Any], None]
+
+    def connect(self, instance: str, receive: Callable[[str, Any], None]) -> None:
+        """Note how the instance is reached."""
+        self.receive = receive
+
+    def send(
+        self, sender: str, receiver: str, message: Any, size_bytes: int, slot: int | None = None
+    ) -> None:
+        """Keep a message."""
+        self.sent.append(message)
+
+    def broadcast(
+        self,
+        sender: str,
+        receivers: tuple[str, ...],
+        message: Any,
+        size_bytes: int,
+        slot: int | None = None,
+    ) -> None:
+        """Keep a message; who gets it is for the round to say."""
+        self.sent.append(message)
+
+    def traffic(self) -> Mapping[tuple[str, str], Traffic]:
+        """Nothing is counted."""
+        return {}
+
+    def worst_loss(self) -> float:
+        """No message is lost at random."""
+        return 0.0
+
+    def total(self) -> Traffic:
+        """Nothing is counted."""
+        return Traffic()
+
+
+class Instance:
+    """A host that can be set back."""
+
+    def __init__(
+        self, hospital: NodeId, node: Restorable, begin: Begin, values: Iterable[Digest]
+    ) -> None:
+        """Open the slot, with some values justified."""
+        told = tuple(Justified(begin.slot, value) for value in values)
+        opening = Opening(
+            begin.slot, begin.leader, begin.absent, begin.previous, begin.excluded, told
+        )
+        self._hospital = hospital
+        self._node = node
+        self._payload = AssignedValues(hospital, opening)
+        self._clock, self._kept = StoppedClock(), Outbox()
+        context = RunContext(self._clock, self._kept, self._payload.decide, None, 0)
+        self._host = Host(
+            InstanceConfig(hospital, ()), context, self._payload, lambda: unjudged(node)
+        )
+        self._guarded(self._host.start)
+
+    def restore(self, snapshot: InstanceSnapshot) -> None:
+        """Stand where an instance of this hospital stood."""
+        payload = self._payload
+        payload.decision, payload.broken = snapshot.decided, snapshot.broken
+        payload.signed, payload.accused = list(snapshot.signed), set(snapshot.accused)
+        payload.slot, self._kept.sent = snapshot.slot, []
+        self._node.restore(snapshot.node)
+        self._host.restore(snapshot.slot, snapshot.timers, decided=snapshot.decided is not None)
+
+    def play(self, now_us: int, parcels: Iterable[Inputs]) -> tuple[str, ...]:
+        """Take in what arrives, then let the timers run out that are due; their names."""
+        self._clock.now_us = now_us
+        rung: list[str] = []
+
+        def act() -> None:
+            for parcel in parcels:
+                self._kept.receive("", parcel)
+            for _ in range(_RINGS_MAX):
+                due = self._host.timers.due()
+                if not due or due[0][0] > now_us:
+                    return
+                rung.append(due[0][1])
+                self._host.timers.ring(due[0][1])
+
+        self._guarded(act)
+        return tuple(rung)
+
+    def taken(self) -> tuple[InstanceSnapshot, tuple[Outgoing, ...]]:
+        """The instance's state, and its statements since the last call."""
+        payload = self._payload
+        sent, self._kept.sent = tuple(self._kept.sent), []
+        snapshot = InstanceSnapshot(
+            self._hospital,
+            payload.slot,
+            self._node.snapshot(),
+            self._host.timers.due(),
+            payload.decision,
+            tuple(payload.signed),
+            frozenset(payload.accused),
+            payload.broken,
+        )
+        return snapshot, sent
+
+    def _guarded(self, act: Callable[[], None]) -> None:
+        """Note where a node's own check of what its rules keep true fails."""
+        try:
+            act()
+        except ConsensusError as error:
+            self._payload.broken = self._payload.broken or f"{self._hospital} failed: {error}"
+
+
+NEVER = 2**63
+"""Later than any time that is reached."""
+
+
+@dataclass(slots=True, eq=False)
+class State:
+    """The state of an instance. Equal states are one object."""
+
+    snapshot: InstanceSnapshot
+    """All that its later steps depend on."""
+    steps: dict[tuple[int, tuple[Inputs, ...]], "Step"] = field(default_factory=dict)
+    """The next step, by time and inputs."""
+
+    @property
+    def hospital(self) -> NodeId:
+        """Its hospital."""
+        return self.snapshot.hospital
+
+    @property
+    def timers(self) -> tuple[Due, ...]:
+        """Its timers, in order of expiry."""
+        return self.snapshot.timers
+
+    @property
+    def decided(self) -> Digest | None:
+        """Its first decision."""
+        return self.snapshot.decided
+
+    @property
+    def signed(self) -> tuple[Statement, ...]:
+        """Everything it signed, in order."""
+        return self.snapshot.signed
+
+    @property
+    def accused(self) -> frozenset[NodeId]:
+        """The hospitals that it caught equivocating."""
+        return self.snapshot.accused
+
+    @property
+    def broken(self) -> str | None:
+        """The rule that this instance broke by itself."""
+        return self.snapshot.broken
+
+    @property
+    def due_us(self) -> int:
+        """The expiry of its next timer."""
+        return self.snapshot.timers[0][0] if self.snapshot.timers else NEVER
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Step:
+    """The step of an instance in a round."""
+
+    state: State
+    """Its new state."""
+    sent: tuple[Outgoing, ...]
+    """Its broadcasts."""
+    rung: tuple[str, ...]
+    """The timers that ran out."""
+
+
+class States:
+    """Every state that was reached."""
+
+    def __init__(self, system: System) -> None:
+        self._system = system
+        self._instances: dict[NodeId, Instance] = {}
+        self._current: dict[NodeId, State] = {}
+        self._states: dict[InstanceSnapshot, State] = {}
+        self._roots: dict[tuple[Begin, NodeId, tuple[Digest, ...]], Step] = {}
+        self._parcels: dict[tuple[Input, ...], Inputs] = {}
+        self.step_count = 0
+        """Steps that were computed, not looked up."""
+
+    def __len__(self) -> int:
+        return len(self._states)
+
+    def root(self, begin: Begin, hospital: NodeId, values: tuple[Digest, ...]) -> Step:
+        """Let an instance open the slot, with some values justified."""
+        key = (begin, hospital, values)
+        found = self._roots.get(key)
+        if found is None:
+            node = self._system.make(hospital)
+            self._instances[hospital] = Instance(hospital, node, begin, values)
+            found = self._roots[key] = self._reached(hospital, ())
+        return found
+
+    def step(self, state: State, now_us: int, parcels: tuple[Inputs, ...]) -> Step:
+        """Give an instance what arrives, then let the timers run out that are due."""
+        key = (now_us, parcels)
+        found = state.steps.get(key)
+        if found is None:
+            instance = self._instances[state.hospital]
+            if self._current.pop(state.hospital, None) is not state:  # gone if the last step failed
+                instance.restore(state.snapshot)
+            rung = instance.play(now_us, parcels)
+            found = state.steps[key] = self._reached(state.hospital, rung)
+        return found
+
+    def parcel(self, events: Iterable[Input]) -> Inputs:
+        """The parcel of these events."""
+        key = tuple(events)
+        found = self._parcels.get(key)
+        if found is None:
+            found = self._parcels[key] = Inputs(key)
+        return found
+
+    def carried(self, said: Outgoing) -> Inputs:
+        """The parcel in which a statement travels."""
+        support = (Receive(*each) for each in said.supporting)
+        return self.parcel((*support, Receive(said.node, said.statement)))
+
+    def _reached(self, hospital: NodeId, rung: tuple[str, ...]) -> Step:
+        self.step_count += 1
+        snapshot, sent = self._instances[hospital].taken()
+        found = self._states.get(snapshot)
+        if found is None:
+            found = self._states[snapshot] = State(snapshot)
+        self._current[hospital] = found
+        return Step(found, sent, rung)

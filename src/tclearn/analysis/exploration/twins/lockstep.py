@@ -1,0 +1,279 @@
+"""Plays a case in lockstep rounds, from the opening of the slot to the decisions.
+
+In a round, every instance processes its messages in the order sent, and then its due timers expire.
+A message arrives in the next round. Across a partition it waits until sender and receiver are on
+one side, or is lost (`Pace.loses`). A round lasts a fraction of the protocol's first timeout, or
+until the next timer if no message arrives. After the last partition the network heals, and every
+instance receives the proposals that any honest one has (with `Pace.free`, from the start). Rounds
+continue until all honest instances have decided or no events remain. The judging of a run
+determines which values may be decided.
+
+Positions are cached, so common parts of cases are played once: their first rounds, and everything
+after they reach the same configuration.
+"""
+
+import gc
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from dataclasses import replace
+from itertools import zip_longest
+
+from tclearn.config.faults import Delivery, Mutate
+from tclearn.consensus.messages import Begin, Justified
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.consensus_only.properties import violation_of
+
+from ..system import System, check_small, instance_names, opening, value_digests
+from .case import Case, Mutation
+from .configurations import PLAIN, Configuration, Pace, Roster, Round, RoundFaults
+from .instance import NEVER, Inputs, Outgoing, State, States, Step
+from .judging import Judges
+
+KEPT_MAX = 80_000
+"""Positions and states that are kept, about 5 kB each; then all are forgotten."""
+
+Watch = Callable[[Round], None]
+"""Called for the opening and each round."""
+
+
+class Lockstep:
+    """Plays cases of one system."""
+
+    def __init__(self, system: System, pace: Pace) -> None:
+        check_small(system)
+        self.system = system
+        self.values = value_digests()
+        """The values that the letters of an id stand for."""
+        self._pace = pace
+        self._round_us = max(1, system.timeout_us // pace.patience)
+        self._judges = Judges(system)
+        self._rosters: dict[tuple[int | None, tuple[int, ...]], Roster] = {}
+        self._begins: dict[int | None, Begin] = {}
+        self._forget()
+
+    def play(self, case: Case, watch: Watch | None = None) -> Configuration:
+        """Play a case; its last configuration.
+
+        Args:
+            case: The case; it must be one of this system.
+            watch: Called for the opening and each round.
+        """
+        if len(self._configurations) + len(self._states) > KEPT_MAX:
+            self._forget()
+            gc.collect()  # states refer to each other, so that nothing else frees them
+        configuration = self._opened(case, watch)
+        script = case.script
+        for number, cut in enumerate(script, 1):
+            faults = RoundFaults(cut, _said_in(case, number)) if cut or case.mutation else PLAIN
+            configuration = self._round(configuration, faults, watch)
+            if configuration.over:
+                return configuration
+        number = len(script) + 1
+        spread = () if self._pace.free else self._spread(case, configuration.roster)
+        configuration = self._round(
+            configuration, RoundFaults((), _said_in(case, number), spread), watch
+        )
+        while case.mutation is not None and number < case.mutation.round_number:
+            number += 1
+            configuration = self._round(
+                configuration, RoundFaults((), _said_in(case, number)), watch
+            )
+        return self._ended(configuration, watch)
+
+    def _spread(self, case: Case, roster: Roster) -> tuple[tuple[Justified, ...], ...]:
+        """The values justified at each instance once it has all proposals of honest ones."""
+        values = {case.values[each] for each in roster.honest}
+        found = (
+            self._may_decide(hospital, value, values)
+            for hospital, value in zip(roster.hospitals, case.values, strict=True)
+        )
+        slot = roster.begin.slot
+        return tuple(tuple(Justified(slot, value) for value in sorted(each)) for each in found)
+
+    @property
+    def free(self) -> bool:
+        """Whether all values of a case are justified everywhere."""
+        return self._pace.free
+
+    def _forget(self) -> None:
+        self._states = States(self.system)
+        self._configurations: dict[tuple[Hashable, ...], Configuration] = {}
+        self._openings: dict[Hashable, Configuration] = {}
+
+    def _roster(self, case: Case) -> Roster:
+        key = (case.leader, case.twins)
+        found = self._rosters.get(key)
+        if found is not None:
+            return found
+        if case.leader not in self._begins:
+            self._begins[case.leader] = opening(self.system, case.leader)
+        everybody = self.system.hospitals
+        hospitals = (*everybody, *(everybody[twin] for twin in case.twins))
+        indices = range(len(hospitals))
+        found = self._rosters[key] = Roster(
+            self._begins[case.leader],
+            instance_names(everybody, case.twins),
+            hospitals,
+            tuple(index for index in range(len(everybody)) if index not in case.twins),
+            tuple(
+                tuple(peer for peer in indices if hospitals[peer] != hospitals[index])
+                for index in indices
+            ),
+        )
+        return found
+
+    def _opened(self, case: Case, watch: Watch | None) -> Configuration:
+        faults = RoundFaults((), _said_in(case, 0))
+        roster = self._roster(case)
+        key = (roster, case.values, faults)
+        found = self._openings.get(key)
+        if found is None or watch is not None:
+            steps = [
+                self._states.root(
+                    roster.begin,
+                    hospital,
+                    self._may_decide(hospital, value, case.values if self._pace.free else ()),
+                )
+                for hospital, value in zip(roster.hospitals, case.values, strict=True)
+            ]
+            mail: list[list[tuple[int, Inputs]]] = [[] for _ in steps]
+            self._post(roster, steps, faults, mail)
+            states = tuple(step.state for step in steps)
+            found = self._openings[key] = self._reached(roster, states, mail, 0, 0)
+            if watch is not None:
+                watch(Round(faults, ((),) * len(steps), tuple(steps), found))
+        return found
+
+    def _may_decide(
+        self, hospital: NodeId, value: int, others: Iterable[int]
+    ) -> tuple[Digest, ...]:
+        """The values justified at an instance that heard of one value first, then of others."""
+        heard = (value, *sorted(set(others) - {value}))
+        return self._judges.may_decide(hospital, tuple(self.values[each] for each in heard))
+
+    def _round(
+        self, configuration: Configuration, faults: RoundFaults, watch: Watch | None
+    ) -> Configuration:
+        found = configuration.next.get(faults)
+        if found is not None and watch is None:
+            return found
+        given, kept = self._sorted_mail(configuration, faults)
+        now_us = self._time_after(configuration, given)
+        steps: list[Step | None] = []
+        for state, parcels in zip(configuration.states, given, strict=True):
+            idle = not parcels and state.due_us > now_us
+            steps.append(None if idle else self._states.step(state, now_us, parcels))
+        states = tuple(
+            state if step is None else step.state
+            for state, step in zip(configuration.states, steps, strict=True)
+        )
+        self._post(configuration.roster, steps, faults, kept)
+        number = configuration.round_number + 1
+        found = self._reached(configuration.roster, states, kept, now_us, number)
+        configuration.next[faults] = found
+        if watch is not None:
+            watch(Round(faults, given, tuple(steps), found))
+        return found
+
+    def _ended(self, configuration: Configuration, watch: Watch | None) -> Configuration:
+        """The end of a run without partitions; every configuration on the way caches it."""
+        way: list[Configuration] = []
+        while not configuration.over:
+            if configuration.end is not None and watch is None:
+                configuration = configuration.end
+                break
+            way.append(configuration)
+            configuration = self._round(configuration, PLAIN, watch)
+        for each in way:
+            each.end = configuration
+        return configuration
+
+    def _sorted_mail(
+        self, configuration: Configuration, faults: RoundFaults
+    ) -> tuple[tuple[tuple[Inputs, ...], ...], list[list[tuple[int, Inputs]]]]:
+        """Each instance's inputs in a round, and the messages that stay pending."""
+        cut = faults.cut
+        if not cut:
+            first = [(self._states.parcel(each),) for each in faults.spread]
+            given = tuple(
+                (*may, *(parcel for _, parcel in waiting))
+                for may, waiting in zip_longest(first, configuration.mail, fillvalue=())
+            )
+            return given, [[] for _ in given]
+        passed: list[tuple[Inputs, ...]] = []
+        kept: list[list[tuple[int, Inputs]]] = []
+        for waiting, side in zip(configuration.mail, cut, strict=True):
+            passed.append(tuple(parcel for sender, parcel in waiting if cut[sender] == side))
+            stay = [] if self._pace.loses else [item for item in waiting if cut[item[0]] != side]
+            kept.append(stay)
+        return tuple(passed), kept
+
+    def _time_after(self, configuration: Configuration, given: Sequence[tuple[Inputs, ...]]) -> int:
+        """The time of the next round: soon if a message arrives, else that of the next timer."""
+        soon = configuration.now_us + self._round_us
+        if any(given):
+            return soon
+        due = min(state.due_us for state in configuration.states)
+        return soon if due == NEVER else max(soon, due)
+
+    def _post(
+        self,
+        roster: Roster,
+        steps: Sequence[Step | None],
+        faults: RoundFaults,
+        mail: list[list[tuple[int, Inputs]]],
+    ) -> None:
+        """Add statements to the pending messages of all other instances."""
+        mutation = faults.mutation
+        for sender, step in enumerate(steps):
+            if step is None or not step.sent:
+                continue
+            for number, said in enumerate(step.sent):
+                item = (sender, self._states.carried(said))
+                other = item
+                if mutation is not None and mutation.sender == sender:
+                    lie = _changed(step.sent, number, mutation, self.values)
+                    other = (sender, self._states.carried(lie))
+                for peer in roster.peers[sender]:
+                    turned = mutation is not None and mutation.receiver in (None, peer)
+                    mail[peer].append(other if turned else item)
+
+    def _reached(
+        self,
+        roster: Roster,
+        states: tuple[State, ...],
+        mail: Sequence[Sequence[tuple[int, Inputs]]],
+        now_us: int,
+        number: int,
+    ) -> Configuration:
+        fields = (roster, states, tuple(map(tuple, mail)), now_us, number)
+        found = self._configurations.get(fields)
+        if found is None:
+            twins = [state for index, state in enumerate(states) if index not in roster.honest]
+            violation = violation_of([states[index] for index in roster.honest], twins)
+            found = self._configurations[fields] = Configuration(*fields, violation)
+        return found
+
+
+def _said_in(case: Case, number: int) -> Mutation | None:
+    """The mutation of what is said in a round, if the case has one there."""
+    mutation = case.mutation
+    return mutation if mutation is not None and mutation.round_number == number else None
+
+
+def _changed(
+    sent: Sequence[Outgoing], number: int, mutation: Mutation, values: Sequence[Digest]
+) -> Outgoing:
+    """The statement sent instead of the one at index `number` of an instance's round.
+
+    `mutation` says which statement is changed, and how. `values` may replace each other.
+    """
+    said = sent[number]
+    if mutation.variant % len(sent) != number:
+        return said
+    delivery = Delivery(said.statement, "", False, tuple(values), seed=mutation.variant)
+    return replace(said, statement=_always(said.node).rewrite(said.statement, delivery))
+
+
+def _always(hospital: NodeId) -> Mutate:
+    return Mutate.model_validate({"kind": "mutate", "hospital": hospital, "probability": 1.0})

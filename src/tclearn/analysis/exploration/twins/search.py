@@ -1,0 +1,176 @@
+"""Plays cases in order or at random, until a violation or a limit."""
+
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from itertools import islice
+
+from tclearn.config.plugins import OwnCodeError
+from tclearn.crypto.digest import digest
+from tclearn.simulation.consensus_only.properties import Property, Violation, invalid_decision
+from tclearn.simulation.consensus_only.run import without_collector
+from tclearn.simulation.consensus_only.shrinking import shrink
+
+from ..findings import Found
+from ..limits import Limit
+from .case import SPAN_MAX, Case, smaller_cases
+from .configurations import Configuration
+from .lockstep import Lockstep
+from .space import Space
+
+BATCH = 4096
+"""Cases that are sorted before they are played, so that neighbours have more in common."""
+FAIR_BATCH = 32
+"""The same under a limit of time, which is looked at between batches only: what a limit cut off of
+a sorted batch would be no fair draw."""
+_SHOWN_EVERY = 64
+"""The number of cases between two progress reports."""
+
+
+@dataclass(frozen=True, slots=True)
+class CaseCount:
+    """The counts of an exploration."""
+
+    size: int
+    """Cases in the space."""
+    explored: int = 0
+    """Cases that were played."""
+    undecided: int = 0
+    """Of these, cases in which an honest hospital did not decide."""
+    seconds: float = 0.0
+    """Processor time that it took."""
+
+
+@dataclass(frozen=True, slots=True)
+class TwinsResult:
+    """The result of an exploration."""
+
+    coverage: CaseCount
+    found: Found[Case] | None
+    """The first violation."""
+
+
+def violation_in(
+    configuration: Configuration, case: Case, lockstep: Lockstep, *, live: bool
+) -> Violation | None:
+    """The violation in a played case; with `live`, an undecided honest hospital is one."""
+    if configuration.violation is not None:
+        return configuration.violation
+    roster = configuration.roster
+    who = range(len(case.values)) if lockstep.free else roster.honest
+    justified = {lockstep.values[case.values[each]] for each in who}
+    wrong = invalid_decision([configuration.states[each] for each in roster.honest], justified)
+    if wrong is None and live and configuration.undecided:
+        late = ", ".join(roster.names[each] for each in configuration.undecided)
+        return Violation(Property.TERMINATION, f"{late} did not decide in a healed network")
+    return wrong
+
+
+def search(
+    lockstep: Lockstep,
+    space: Space,
+    limit: Limit,
+    *,
+    live: bool = False,
+    stop: Callable[[], bool] = lambda: False,
+    show: Callable[[CaseCount], None] = lambda _: None,
+) -> TwinsResult:
+    """Play the cases of a space until one shows a violation, or a limit is reached.
+
+    With `live`, an undecided honest hospital is a violation. `stop` is asked between two cases, and
+    `show` receives the progress.
+
+    Raises:
+        OwnCodeError: A user's protocol went wrong; with the smallest case in which it does.
+    """
+    coverage = CaseCount(space.size)
+    time_is_up = limit.timer()
+    began, explored, undecided = time.process_time(), 0, 0
+    found: Found[Case] | None = None
+
+    def reached() -> CaseCount:
+        spent = time.process_time() - began
+        return replace(coverage, explored=explored, undecided=undecided, seconds=spent)
+
+    with without_collector():
+        for case in _cases(space, lockstep.system.seed, limit):
+            late = explored % FAIR_BATCH == 0 and time_is_up()
+            if stop() or late:
+                break
+            try:
+                configuration = lockstep.play(case)
+            except OwnCodeError as error:
+                raise _in_smallest(case, error, lockstep) from None
+            explored += 1
+            violation = violation_in(configuration, case, lockstep, live=live)
+            if violation is not None:
+                coverage = reached()
+                found = _smallest(case, violation, lockstep, live=live)
+                return TwinsResult(coverage, found)
+            undecided += bool(configuration.undecided)
+            if explored % _SHOWN_EVERY == 0:
+                show(reached())
+    return TwinsResult(reached(), None)
+
+
+def _in_smallest(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnCodeError:
+    """The error of a user's protocol in the smallest case that was found with one in that line."""
+    last = error
+
+    def fails(smaller: Case) -> bool:
+        nonlocal last
+        try:
+            lockstep.play(smaller)
+        except OwnCodeError as found:
+            if found.place == error.place:
+                last = found
+                return True
+        return False
+
+    last.case = str(shrink(case, smaller_cases, fails))
+    return last
+
+
+def _smallest(case: Case, violation: Violation, lockstep: Lockstep, *, live: bool) -> Found[Case]:
+    def violates(smaller: Case) -> bool:
+        seen = violation_in(lockstep.play(smaller), smaller, lockstep, live=live)
+        return seen is not None and seen.property is violation.property
+
+    least = shrink(case, smaller_cases, violates)
+    reason = violation_in(lockstep.play(least), least, lockstep, live=live)
+    return Found(reason or violation, least, case)
+
+
+def _cases(space: Space, seed: int, limit: Limit) -> Iterator[Case]:
+    """The cases to play: all of them in order, or as many as the limit says, drawn by lot."""
+    whole = limit.seconds is None and (limit.cases is None or limit.cases >= space.size)
+    numbers = iter(range(space.size)) if whole else _drawn(space.size, seed, limit.cases)
+    size = BATCH if limit.seconds is None else FAIR_BATCH
+    while batch := [space.case(number) for number in islice(numbers, size)]:
+        yield from sorted(batch, key=_neighbours)
+
+
+def _neighbours(case: Case) -> tuple[object, ...]:
+    return len(case.twins), case.leader or 0, case.twins, case.values, case.script, str(case)
+
+
+def _drawn(size: int, seed: int, count: int | None) -> Iterator[int]:
+    """A uniformly random order of the numbers below ``size``, determined by the seed."""
+    wanted = size if count is None else min(count, size)
+    drawn: set[int] = set()
+    turn = 0
+    while len(drawn) < wanted:
+        # 256 bits: that some numbers are a little likelier cannot be noticed.
+        lot = int.from_bytes(digest("tclearn/exploration/v1", ["lot", seed, turn]))
+        turn += 1
+        if (number := lot % size) not in drawn:
+            drawn.add(number)
+            yield number
+
+
+def decision_rounds(lockstep: Lockstep) -> int:
+    """The rounds of a decision without faults: the default length of a partition."""
+    system = lockstep.system
+    values = (0,) * len(system.hospitals)
+    rounds = lockstep.play(Case(0 if system.led else None, (), values)).round_number
+    return min(max(1, rounds), SPAN_MAX)  # a broken protocol may never decide

@@ -1,0 +1,137 @@
+"""Describes a case round by round: partitions, messages and decisions."""
+
+from collections.abc import Iterable, Sequence
+
+from tclearn.config.plugins import OwnCodeError
+from tclearn.consensus.messages import Receive
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.keys.identity import NodeId
+
+from ..findings import CaseTrace, culprits_of
+from ..system import VALUES
+from ..wording import Namer, in_words, letters_of
+from .case import Case
+from .configurations import Configuration, Round
+from .lockstep import Lockstep
+from .search import violation_in
+
+
+def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> CaseTrace:
+    """Play a case and write down what happens.
+
+    Raises:
+        OwnCodeError: A user's protocol went wrong; with the lines up to there as its notes.
+    """
+    rounds: list[Round] = []
+    try:
+        end = lockstep.play(case, rounds.append)
+    except OwnCodeError as error:
+        for line in _lines(lockstep, case, rounds):
+            error.add_note(line)
+        raise
+    return CaseTrace(
+        lines=tuple(_lines(lockstep, case, rounds)),
+        violation=violation_in(end, case, lockstep, live=live),
+        undecided=tuple(end.roster.names[each] for each in end.undecided),
+        length=f"{end.round_number} rounds",
+        culprits=culprits_of(lockstep.system, _signed(rounds)),
+    )
+
+
+def _lines(lockstep: Lockstep, case: Case, rounds: Sequence[Round]) -> list[str]:
+    name = letters_of(lockstep.values)
+    lines = _opening(case, rounds[0], name) if rounds else []
+    for number, each in enumerate(rounds[1:], 1):
+        lines += _round(each, rounds[number - 1].after, name)
+    return lines
+
+
+def _opening(case: Case, opened: Round, name: Namer) -> list[str]:
+    roster = opened.after.roster
+    lines = ["start"]
+    if case.leader is not None:
+        lines.append(f"  {roster.hospitals[case.leader]} leads")
+    lines += [f"  {roster.hospitals[twin]} has a twin" for twin in case.twins]
+    justified: dict[str, list[str]] = {}
+    for instance, value in zip(roster.names, case.values, strict=True):
+        justified.setdefault(VALUES[value], []).append(instance)
+    lines += [f"  {', '.join(who)} may decide {value}" for value, who in sorted(justified.items())]
+    return lines + _happened(opened, None, name)
+
+
+def _round(played: Round, before: Configuration, name: Namer) -> list[str]:
+    after, faults = played.after, played.faults
+    names = after.roster.names
+    heading = f"round {after.round_number}, {after.now_us / 1_000_000:.2f} s: "
+    if faults.cut:
+        sides = [
+            _names(names, [each for each, side in enumerate(faults.cut) if side == wanted])
+            for wanted in (0, 1)
+        ]
+        heading += " | ".join(sides)
+    else:
+        heading += "the network is connected"
+    lines = [heading]
+    may: dict[str, list[str]] = {}
+    for instance, justified in zip(names, faults.spread, strict=False):
+        may.setdefault(", ".join(name(each.value) for each in justified), []).append(instance)
+    for values, who in may.items():
+        lines.append(f"  {'everybody' if len(may) == 1 else ', '.join(who)} may decide {values}")
+    return lines + _happened(played, before, name)
+
+
+def _happened(played: Round, before: Configuration | None, name: Namer) -> list[str]:
+    """The steps of the instances in a round, equal ones on one line."""
+    acts: dict[str, list[str]] = {}
+    names = played.after.roster.names
+    for index, step in enumerate(played.steps):
+        if step is None:
+            continue
+        for timer in step.rung:
+            acts.setdefault(f"the {timer} timer expires at", []).append(names[index])
+        for said in step.sent:
+            words = in_words(said.statement, name)
+            acts.setdefault(f"'{words}' is sent by", []).append(names[index])
+        earlier = None if before is None else before.states[index].decided
+        if step.state.decided is not None and earlier is None:
+            acts.setdefault(f"{name(step.state.decided)} is decided by", []).append(names[index])
+    lines = [f"  {act} {', '.join(who)}" for act, who in acts.items()]
+    mutation = played.faults.mutation
+    if mutation is not None:
+        receiver = "everybody" if mutation.receiver is None else names[mutation.receiver]
+        lines.append(f"  {names[mutation.sender]} lies to {receiver}: {_lie(played, name)}")
+    return lines
+
+
+def _lie(played: Round, name: Namer) -> str:
+    """The changed statement, as it waits for its receivers."""
+    mutation = played.faults.mutation
+    step = None if mutation is None else played.steps[mutation.sender]
+    if mutation is None or step is None:
+        return "it sends nothing in this round"
+    for receiver, waiting in enumerate(played.after.mail):
+        if mutation.receiver not in (None, receiver):
+            continue
+        for sender, parcel in waiting:
+            event = parcel.events[-1]
+            if sender != mutation.sender or not isinstance(event, Receive):
+                continue
+            if event.statement not in step.state.signed:
+                return in_words(event.statement, name)
+    return "the change makes no difference"
+
+
+def _signed(rounds: Iterable[Round]) -> list[tuple[NodeId, Statement]]:
+    """Everything that was said, lies included, in the order in which it was first heard."""
+    heard: dict[tuple[NodeId, Statement], None] = {}
+    for each in rounds:
+        for waiting in each.after.mail:
+            for _, parcel in waiting:
+                for event in parcel.events:
+                    if isinstance(event, Receive):
+                        heard[event.sender, event.statement] = None
+    return list(heard)
+
+
+def _names(names: Sequence[str], indices: Iterable[int]) -> str:
+    return ", ".join(names[index] for index in indices)

@@ -1,0 +1,73 @@
+"""The epoch keys that an observer has: its own, or those whose encryption it has broken.
+
+Cards (`ledger.secure_aggregation.key_exchange`) are read off the wire like everything else.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import cast
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.errors import ChannelError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.epoch import EpochCandidate
+from tclearn.ledger.secure_aggregation.key_exchange import (
+    KeyCard,
+    KeyExchange,
+    agreed_keys,
+    next_secret,
+)
+from tclearn.ledger.secure_aggregation.keys import EpochKeys
+from tclearn.simulation.runs.wiretap import Content
+
+
+def read_card(content: Content) -> KeyCard:
+    """Decode a key card from the wire."""
+    sealed = cast("list[tuple[NodeId, bytes]]", content["sealed"])
+    held = cast("list[tuple[NodeId, Digest, Digest]]", content["held"])
+    return KeyCard(
+        cast(int, content["slot"]),
+        cast(NodeId, content["node"]),
+        cast(bytes, content["key"]),
+        cast(Digest, content["part"]),
+        tuple((node, each) for node, each in sealed),
+        tuple((node, pair, part) for node, pair, part in held),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class HeldEpoch:
+    """An epoch, with the keys of it that an observer holds."""
+
+    said: EpochCandidate
+    """The epoch's record on the chain."""
+    keys: Mapping[NodeId, EpochKeys]
+    """By hospital, the keys that the observer has."""
+
+
+def held_epochs(
+    cards: Iterable[KeyCard],
+    epochs: Sequence[EpochCandidate],
+    secrets: Mapping[NodeId, bytes],
+    chain_id: Digest,
+    holders: Collection[NodeId],
+) -> Sequence[HeldEpoch]:
+    """Derive the keys of the `holders` for each epoch of one chain, from the cards observed."""
+    heard = tuple(cards)
+    current, found = dict(secrets), []
+    for epoch in epochs:
+        slot, keys = epoch.since - 1, {}
+        for node in sorted(set(holders) & set(epoch.members)):
+            side = KeyExchange(node, chain_id, slot, epoch.slot_count, epoch.members, current[node])
+            for card in heard:
+                if card.slot == slot and card.node != node:
+                    with suppress(ChannelError, Violation):
+                        side.take(card)
+            made = agreed_keys(node, epoch, current[node], side.received)
+            if made is not None:
+                keys[node] = made
+        found.append(HeldEpoch(epoch, keys))
+        current = {node: next_secret(secret, slot) for node, secret in current.items()}
+    return found

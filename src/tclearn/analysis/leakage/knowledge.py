@@ -1,0 +1,224 @@
+"""Derives what an observer learns from its readable messages and its seeds.
+
+Each rule opens something and checks what comes out against what the author signed: a clear update
+has the digest of its entry, a hidden one opens its commitment. Unverified results are not counted.
+
+    clear update      the message itself, or the model less the one before where one author made it
+    proven update     what opens its commitment, sent to the leader
+    masked update     its masks: the author's own seed and those with all others, each shown at the
+                      opening, held by the observer, or rebuilt from the shares that it got
+    encrypted update  the shares of the key that the observer's hospitals have
+    sum               a file that goes with a proposal; or the masked sum, and the seeds that are
+                      shown to open it
+    the last update   the opened sum less all others
+    model             a file that goes with a proposal
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final, cast
+
+import numpy as np
+import torch
+
+from tclearn.crypto.errors import MaskingError, ProofError
+from tclearn.crypto.homomorphic.threshold import open_sum, partial_decryption
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.masking import added, payload_count, rebuilt, shares_in, unmasked
+from tclearn.crypto.masking.field import Words, negated
+from tclearn.crypto.norm_proof import check_sum, decode_payload
+from tclearn.crypto.norm_proof.commitment import collect
+from tclearn.fl.errors import FlError
+from tclearn.fl.model import ModelSpec, flatten, from_bytes, parameter_count
+from tclearn.fl.update import delta_from_bytes, update_digest_of
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.collection import decode_pledge
+from tclearn.ledger.format.norm import decode_proof_file, params_of
+from tclearn.ledger.secure_aggregation.masking import packet_of
+from tclearn.simulation.coalition.wire.joint_key import packing_of
+from tclearn.simulation.runs.wiretap import Content
+
+from .epoch_keys import HeldEpoch, held_epochs
+from .transcript import Name, Overheard, Payload, parts_of
+
+_OWN: Final = 0
+"""The number of an author's own seed among those that it shares."""
+
+
+class Knowledge(Overheard):
+    """The updates, sums and models that one observer can recover."""
+
+    def read(self, messages: Iterable[Content]) -> None:
+        """Read messages from the wire, and derive all that follows from them."""
+        for message in messages:
+            for part in parts_of(message):
+                self.take(part)
+        known = (self._secrets, self._chain_id, self._holders)
+        self._held = [held_epochs(self._cards, epochs, *known) for epochs in self._epochs]
+        for name, delta in self._deltas.items():
+            entry = self._entries[name]
+            if (
+                update_digest_of(name[1], cast(int, entry["sample_count"]), delta)
+                == entry["update"]
+            ):
+                self.updates.add(name)
+        for name, payload in self._plain.items():
+            self._keep(name, self._payload_of(payload))
+        for name, ciphertexts in self._encrypted.items():
+            self._keep(name, self._decrypted(name, ciphertexts))
+        for names, masked_sum in self._masked_sums:
+            self._complete(names, masked_sum)
+        for name, words in self._masked.items():
+            for found in self._unmasked([name], words):
+                self._keep(name, found)
+        for names, masked_sum in self._masked_sums:
+            shown = [self._masked[name] for name in names if name in self._masked]
+            true = added(shown) if len(shown) == len(names) else masked_sum
+            for found in self._unmasked(names, true):
+                self._keep_sum(names, found)
+        for names, total in self._totals:
+            self._keep_sum(names, self._payload_of(total))
+
+    def changes(self, spec: ModelSpec) -> Iterator[tuple[frozenset[NodeId], torch.Tensor]]:
+        """Yield each change of the model that it knows, up to a factor, with the authors.
+
+        These are single updates, sums less the updates that it knows, and differences of models.
+        """
+        for name, delta in self._deltas.items():
+            with suppress(FlError):
+                yield frozenset([name[1]]), delta_from_bytes(spec, delta)
+        singles = {frozenset([name]): payload for name, payload in self._payloads.items()}
+        for names, payload in (self._remainders | singles).items():
+            integers = collect(params_of(self._rule), payload)[: self._rule.length]
+            values = torch.tensor(integers, dtype=torch.float32)
+            yield frozenset(name[1] for name in names), values[: parameter_count(spec)]
+        for models, authors in self._steps.items():
+            with suppress(KeyError, FlError):  # its base is unknown, or it is no model of this run
+                base, model = (flatten(from_bytes(spec, self._files[each])) for each in models)
+                yield authors, model - base
+
+    def _payload_of(self, payload: bytes) -> Payload | None:
+        with suppress(ProofError):
+            return decode_payload(params_of(self._rule), payload)
+        return None
+
+    def _decrypted(self, name: Name, ciphertexts: Payload) -> Payload | None:
+        """Decrypt an update with all key shares that the observer holds.
+
+        Too few shares give a result that opens no commitment. The observer knows the updates of its
+        own hospitals, so these are decrypted with the whole key.
+        """
+        keys = self._sum_keys.values()
+        whole = self._breaks_encryption or name[1] in self.own
+        mine = [each for each in keys if whole or each.node in self.own]
+        shares = [each.share for each in mine if each.share is not None][
+            : mine[0].needed if mine else 0
+        ]
+        if not shares:
+            return None
+        params, numbers = params_of(self._rule), [share.number for share in shares]
+        parts = []
+        for share in shares:
+            lone = replace(share, threshold=len(shares))
+            parts.append(partial_decryption(ciphertexts, lone, numbers, 0, name[2], bytes(32)))
+        values = open_sum(ciphertexts, parts, packing_of(self._rule), payload_count(params))
+        return values.reshape(params.blocks, params.payload, -1)
+
+    def _complete(self, names: Sequence[Name], masked_sum: Words) -> None:
+        """Recover the one vector that was not sent, the leader's own, from the masked sum."""
+        missing = [name for name in names if name not in self._masked]
+        if len(missing) == 1:
+            others = [negated(self._masked[name]) for name in names if name in self._masked]
+            self._masked[missing[0]] = added([masked_sum, *others])
+
+    def _unmasked(self, names: Sequence[Name], words: Words) -> Iterator[Payload]:
+        """Unmask one update, or a sum of updates, if all their seeds are known.
+
+        After a fork the keys of each branch are tried; those of a wrong branch open no commitment.
+        """
+        for epochs in self._held:
+            held = next((each for each in reversed(epochs) if each.said.since <= names[0][0]), None)
+            seeds = None if held is None else self._seeds_of(names, held)
+            if seeds is not None:
+                yield unmasked(params_of(self._rule), words, *seeds)
+
+    def _seeds_of(
+        self, names: Sequence[Name], held: HeldEpoch
+    ) -> tuple[list[bytes], dict[tuple[str, str], bytes]] | None:
+        """The seeds that mask a sum: the authors' own, and those shared with non-authors."""
+        authors = {name[1] for name in names}
+        if not authors <= set(held.said.members):
+            return None
+        outside = [each for each in held.said.members if each not in authors]
+        own = [self._own_seed(name, held) for name in names]
+        pairs = {
+            (str(name[1]), str(each)): self._pair_seed(name, each, held)
+            for name in names
+            for each in outside
+        }
+        if None in own or None in pairs.values():
+            return None
+        return cast("list[bytes]", own), cast("dict[tuple[str, str], bytes]", pairs)
+
+    def _own_seed(self, name: Name, held: HeldEpoch) -> bytes | None:
+        """The own seed of an author, if it is known."""
+        slot, author, _ = name
+        if author in self.own and author in held.keys:
+            return held.keys[author].own_seed(slot)
+        return self._seeds.get((slot, author)) or self._rebuilt(name, _OWN, held)
+
+    def _pair_seed(self, name: Name, partner: NodeId, held: HeldEpoch) -> bytes | None:
+        """The seed that an author has with another hospital, if it is known."""
+        slot, author, _ = name
+        for one, other in ((author, partner), (partner, author)):
+            if one in held.keys:
+                return held.keys[one].pair_seeds(slot)[other]
+        shown = self._pairs.get((slot, frozenset((author, partner))))
+        others = [each for each in held.said.members if each != author]
+        return shown or self._rebuilt(name, 1 + others.index(partner), held)
+
+    def _rebuilt(self, name: Name, number: int, held: HeldEpoch) -> bytes | None:
+        """Rebuild a secret from the shares of it that the observer holds or has seen.
+
+        Too few shares give a result that opens no commitment.
+        """
+        slot, author, _ = name
+        pledge, shares = decode_pledge(self._pledges[name]), {}
+        members = held.said.members
+        for holder, share in self._shares.get((slot, author, number), {}).items():
+            if holder in members:
+                shares[members.index(holder)] = share
+        for holder, keys in held.keys.items():
+            if holder != author:
+                with suppress(MaskingError):
+                    body = packet_of(pledge, author, keys, slot)
+                    shares[members.index(holder)] = shares_in(body)[number]
+        with suppress(MaskingError):
+            return rebuilt(shares) if shares else None
+        return None
+
+    def _keep_sum(self, names: Sequence[Name], total: Payload | None) -> None:
+        """Keep a sum that opens the commitments; if only one term is unknown, derive it."""
+        if total is None or not self._opens(names, total):
+            return
+        self.sums.add(frozenset(names))
+        known = [self._payloads[name] for name in names if name in self._payloads]
+        self._remainders[frozenset(names).difference(self._payloads)] = total - sum(known)
+        if len(known) == len(names) - 1:
+            (unknown,) = (name for name in names if name not in self._payloads)
+            self._keep(unknown, total - np.sum(known, axis=0))
+
+    def _keep(self, name: Name, payload: Payload | None) -> None:
+        """Keep a payload if it opens its author's commitment."""
+        if payload is not None and self._opens([name], payload):
+            self._payloads[name] = payload
+            self.updates.add(name)
+
+    def _opens(self, names: Sequence[Name], payload: Payload) -> bool:
+        """Whether a payload opens the sum of some authors' commitments."""
+        with suppress(KeyError, ProofError, Violation):
+            commitments = [decode_proof_file(self._proofs[name]).commitment for name in names]
+            check_sum(params_of(self._rule), commitments, payload)
+            return True
+        return False

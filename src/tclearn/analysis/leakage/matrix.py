@@ -1,0 +1,228 @@
+"""The table of observers and what each of them decrypts of a run's traffic."""
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from tclearn.config.faults import hospital_of
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.channel import SessionKeys, Suite
+from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.ledger.audit.target import replica_directories
+from tclearn.ledger.format.epoch import EpochCandidate
+from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.engine.findings import WHOLE
+from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.summary import stated_by
+from tclearn.simulation.runs.wiretap import Content, Wiretap, readable
+
+from ..replay.audit import inputs_of, main_group
+from ..replay.report import Progress, ReplayReport, ReplayReportBuilder
+from ..replay.rerun import compare_replicas, replayed
+from .knowledge import Knowledge
+from .on_disk import epochs_of, members_of, recorded
+from .patients import Reconstruction, check_invertible, reconstruct
+from .quantum_horizon import DEFAULT, KEYS_SUITE, NAMES, Algorithm, Years, opens, steps
+
+ONE_HOSPITAL: Final = "one hospital"
+"""The prefix of the name of an observer that is a single member."""
+
+TOGETHER_MAX: Final = 8
+"""The size of the largest group of colluding hospitals that gets a row."""
+
+
+@dataclass(frozen=True, slots=True)
+class ObserverRow:
+    """The updates, sums and models that one observer recovers."""
+
+    observer: str
+    """Its name."""
+    updates: int
+    """Single updates of other hospitals that it recovers."""
+    updates_of: int
+    """All updates of other hospitals."""
+    sums: int
+    """Sums of updates."""
+    models: int
+    """Models after the first."""
+    read_ppm: int
+    """The share of the traffic that it can read, in millionths."""
+    reconstruction: Reconstruction | None = None
+    """The result of gradient inversion, if requested and if the observer has any update."""
+
+
+@dataclass(frozen=True, slots=True)
+class Matrix:
+    """The visibility of updates, sums and models, by observer."""
+
+    rows: tuple[ObserverRow, ...]
+    sums: int
+    """Sums that any observer recovered."""
+    models: int
+    """Models that were proposed."""
+
+
+def observe(
+    run: Path,
+    progress: Progress,
+    data: Path | None = None,
+    years: Years = DEFAULT,
+    *,
+    patients: bool = False,
+) -> tuple[Matrix | None, ReplayReport]:
+    """Replay a run under a wiretap, and let each observer recover what it can.
+
+    `data` is the run's data set if it has moved. With `patients`, observers also try to reconstruct
+    patients. The matrix is None if the run cannot be replayed; the report says whether the replay
+    equals the recorded run.
+
+    Raises:
+        ScenarioError: When ``data`` are others.
+        StoreError: When ``run`` is not a run directory, a file cannot be read, or there is no room
+            for the replay.
+    """
+    tally = ReplayReportBuilder()
+    group = main_group(run, tally)
+    inputs = None if group is None else inputs_of(run, group, tally, data, alone=True)
+    if group is None or inputs is None:
+        return None, tally.report()
+    if patients:
+        check_invertible(inputs)
+    tap = tap_of(inputs)
+    with replayed(inputs, progress, follower=tap) as (again, outcome):
+        whole = outcome.stopped_by is None and stated_by(run).status in WHOLE
+        compare_replicas(run, group.replicas, again, inputs, tally, whole=whole)
+        matrix = matrix_of(tap, inputs, again, years, patients=patients)
+    return matrix, tally.report()
+
+
+def tap_of(inputs: RunInputs) -> Wiretap:
+    """The wiretap for a run."""
+    scenario, coalition = inputs.scenario, inputs.coalition
+    return Wiretap(scenario.seed, coalition.chain_id, coalition.keys, _suite(scenario))
+
+
+def _suite(scenario: Scenario) -> Suite | None:
+    """The cipher suite of the transport; None for plaintext."""
+    section = scenario.protection
+    return Suite(section.transport) if section is not None and scenario.seals_messages else None
+
+
+def matrix_of(
+    tap: Wiretap,
+    inputs: RunInputs,
+    directory: RunDirectory,
+    years: Years = DEFAULT,
+    *,
+    patients: bool = False,
+) -> Matrix:
+    """Return the matrix for recorded traffic and the files of the run."""
+    coalition = inputs.coalition
+    nodes = tuple(sorted(coalition.nodes, key=natural))
+    replicas = replica_directories(directory.path)
+    epochs = tuple({tuple(epochs_of(each)) for each in replicas} - {()})
+    everybody = Knowledge(coalition, frozenset(nodes), epochs)
+    all_of_them = _knowledge(tap, everybody, tap.session_of)[0]
+
+    def row(name: str, known: Knowledge, read_ppm: int = 0) -> ObserverRow:
+        others = {each for each in all_of_them.submitted if each[1] not in known.own}
+        opened = len(known.updates & others)
+        return ObserverRow(
+            observer=name,
+            updates=opened,
+            updates_of=len(others),
+            sums=len(known.sums),
+            models=len(known.models),
+            read_ppm=read_ppm,
+            reconstruction=reconstruct(known, inputs) if patients else None,
+        )
+
+    rows = [
+        row(name, *_knowledge(tap, known, session))
+        for name, known, session in _observers(
+            tap, inputs, epochs, nodes, members_of(replicas[0]), years
+        )
+    ]
+    auditor = Knowledge(coalition, _NOBODY, epochs)
+    for draft in recorded(directory, nodes[0]):
+        auditor.take_draft(draft)
+    auditor.read(())
+    rows.append(row("an auditor (ledger and files)", auditor))
+    return Matrix(tuple(rows), len(all_of_them.sums), len(all_of_them.models))
+
+
+_Session = Callable[[str, str], SessionKeys | None]
+_NOBODY: Final[frozenset[NodeId]] = frozenset()
+
+
+def _observers(
+    tap: Wiretap,
+    inputs: RunInputs,
+    epochs: Sequence[Sequence[EpochCandidate]],
+    nodes: tuple[NodeId, ...],
+    staying: frozenset[NodeId],
+    years: Years,
+) -> Iterator[tuple[str, Knowledge, _Session]]:
+    """Yield each observer's name, its prior knowledge, and the sessions that it can decrypt."""
+    coalition, suite = inputs.coalition, _suite(inputs.scenario)
+
+    def members(those: frozenset[NodeId]) -> _Session:
+        def session(one: str, other: str) -> SessionKeys | None:
+            present = {hospital_of(one), hospital_of(other)} & those
+            return tap.session_of(one, other) if present else None
+
+        return session
+
+    def broken(one: str, other: str) -> SessionKeys | None:
+        low, high = sorted((one, other))
+        return tap.broken_session(tap.exchanges[low, high])
+
+    yield "network eavesdropper", Knowledge(coalition, _NOBODY, epochs), members(_NOBODY)
+    for year, fallen in steps(
+        years, suite, encrypts=bool(coalition.sum_keys), makes_keys=bool(epochs)
+    ):
+        names = " and ".join(NAMES[each] for each in Algorithm if each in fallen)
+        verb = "is" if len(fallen) == 1 else "are"
+        known = Knowledge(
+            coalition,
+            _NOBODY,
+            epochs,
+            breaks_encryption=Algorithm.BFV in fallen,
+            breaks_keys=opens(KEYS_SUITE, fallen),
+        )
+        session = broken if opens(suite, fallen) else members(_NOBODY)
+        yield f"the same in {year}, once {names} {verb} broken", known, session
+    for count in range(1, min(len(nodes), TOGETHER_MAX + 1)):
+        those = frozenset(nodes[:count])
+        name = f"{count} hospitals together" if count > 1 else f"{ONE_HOSPITAL} ({nodes[0]})"
+        yield name, Knowledge(coalition, those, epochs), members(those)
+    for node in sorted(set(nodes) - staying, key=natural):
+        own = frozenset((node,))
+        yield f"{node}, which has left", Knowledge(coalition, own, epochs), members(own)
+    liars = lying_hospitals(expanded(inputs.scenario).faults)
+    if len(liars) > 1:
+        names = ", ".join(sorted(liars, key=natural))
+        yield (
+            f"Byzantine hospitals together ({names})",
+            Knowledge(coalition, liars, epochs),
+            members(liars),
+        )
+
+
+def _knowledge(tap: Wiretap, known: Knowledge, session: _Session) -> tuple[Knowledge, int]:
+    """Let an observer read, and return the share of the traffic that it can, in millionths.
+
+    Every observer, hospitals included, hears all traffic; only encryption hides a message.
+    """
+    read = 0
+
+    def messages() -> Iterator[Content]:
+        nonlocal read
+        for frame, content in readable(tap.frames, session):
+            read += frame.size
+            yield content
+
+    known.read(messages())
+    return known, read * 1_000_000 // max(1, sum(frame.size for frame in tap.frames))

@@ -1,0 +1,65 @@
+"""The view of an auditor or a disk thief, who has the files of a run and no key."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.epoch import EpochCandidate
+from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.simulation.coalition.wire.messages import Draft
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.runs.walk import ChainStep, walk
+from tclearn.simulation.runs.wiretap import Content, on_the_wire
+
+
+def recorded(directory: RunDirectory, instance: str) -> Iterator[Content]:
+    """Yield the updates and models of a replica, with the files that it names.
+
+    Encrypted files are left out, because only members have their key.
+    """
+    files = BlobStore(directory.blobs, with_key=False)
+    if files.locked:
+        return
+    for step in walk(directory.ledger(instance)):
+        if isinstance(step, ChainStep):
+            draft = draft_of(files.get, step.block)
+            content = None if draft is None else on_the_wire(draft)
+            if isinstance(content, dict):
+                yield content
+
+
+def epochs_of(replica: Path) -> Iterator[EpochCandidate]:
+    """Yield the epoch records of a replica."""
+    for step in walk(replica):
+        if isinstance(step, ChainStep) and step.block.core.type is RecordType.EPOCH:
+            body = step.block.core.body
+            if isinstance(body, EpochCandidate):
+                yield body
+
+
+def members_of(replica: Path) -> frozenset[NodeId]:
+    """The members at the end of a replica."""
+    found = frozenset[NodeId]()
+    for step in walk(replica):
+        if isinstance(step, ChainStep):
+            found = frozenset(step.after.members.nodes)
+    return found
+
+
+def draft_of(get: Callable[[Digest], bytes], block: Block) -> Draft | None:
+    """Rebuild the draft of a block with its files; None if it has no model or updates."""
+    body = block.core.body
+    if not isinstance(body, CollectionCandidate | ModelCandidate):
+        return None
+    proven_before = isinstance(body, ModelCandidate) and body.collection is not None
+    named = () if proven_before else (each.proof for each in body.updates)
+    proofs = tuple(get(each) for each in named if each is not None)
+    if isinstance(body, CollectionCandidate):
+        pledges = tuple(get(entry.update) for entry in body.updates)
+        return Draft(block.core, body, b"", (), proofs, get(body.masked), pledges)
+    total = b"" if body.total is None else get(body.total)
+    return Draft(block.core, body, get(body.model.file), (), proofs, total)

@@ -1,0 +1,65 @@
+"""Gradient inversion on an observer's decrypted data, scored against the real patients."""
+
+from dataclasses import dataclass
+
+import torch
+
+from tclearn.config.errors import ScenarioError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.inversion import class_likeness, likeness, mean_interval, revealed
+from tclearn.simulation.runs.inputs import RunInputs
+
+from .knowledge import Knowledge
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reconstruction:
+    """Mean correlations between the features of a patient and an observer's best guess."""
+
+    patients: int
+    """Training records of other hospitals behind the updates, sums and models that it has."""
+    attack: float
+    """With the nearest of the rows that inversion reveals."""
+    class_mean: float
+    """With the mean of the patient's class on G, which every member knows."""
+    gain: tuple[float, float, float]
+    """The difference of the two, and its 95 % confidence interval over patients."""
+    held_out: float | None
+    """The same attack scored on T, whose patients are in no update; None without T."""
+
+
+def check_invertible(inputs: RunInputs) -> None:
+    """Check that the attack applies to a run.
+
+    Raises:
+        ScenarioError: Its model is no classifier with a dense first layer.
+    """
+    scenario = inputs.scenario
+    kind = "a dosing policy" if scenario.validation.score == "return" else scenario.model.kind
+    if kind not in ("mlp", "logistic"):
+        raise ScenarioError(f"--patients: expected a classifier 'mlp' or 'logistic', found {kind}")
+
+
+def reconstruct(known: Knowledge, inputs: RunInputs) -> Reconstruction | None:
+    """Invert all that an observer has recovered of other hospitals; None if it has nothing."""
+    spec, cohort = inputs.coalition.plan.model, inputs.coalition.cohort
+    shares = dict(zip(inputs.scenario.hospitals, cohort.shares, strict=True))
+    nearest, control = dict[NodeId, torch.Tensor](), dict[NodeId, torch.Tensor]()
+    for authors, change in known.changes(spec):
+        rows = revealed(spec, change)
+        for author in sorted(authors - known.own) if len(rows) else ():
+            for best, samples in ((nearest, shares[author].train), (control, cohort.test_set)):
+                if len(samples):
+                    found = likeness(spec, rows, samples)
+                    best[author] = torch.maximum(best.get(author, found), found)
+    if not nearest:
+        return None
+    attack = torch.cat(list(nearest.values()))
+    public = torch.cat([class_likeness(spec, cohort.global_set, shares[n].train) for n in nearest])
+    return Reconstruction(
+        patients=len(attack),
+        attack=float(attack.mean()),
+        class_mean=float(public.mean()),
+        gain=mean_interval(attack - public),
+        held_out=float(torch.cat(list(control.values())).mean()) if control else None,
+    )

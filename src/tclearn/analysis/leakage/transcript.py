@@ -1,0 +1,247 @@
+"""An observer's readable messages, sorted into updates, seeds, sums and models."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cache
+from typing import TypeAlias, cast
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.encoding import Value
+from tclearn.crypto.errors import TensorFileError
+from tclearn.crypto.homomorphic import bfv
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.masking import payload_count, read_words
+from tclearn.crypto.masking.field import Words
+from tclearn.crypto.tensors import tensor_digest
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.block import decode_block
+from tclearn.ledger.format.collection import decode_pledge
+from tclearn.ledger.format.epoch import EpochCandidate
+from tclearn.ledger.format.norm import NormRule, params_of
+from tclearn.ledger.secure_aggregation.key_exchange import KeyCard
+from tclearn.ledger.wire import Disclosure, WireMessage
+from tclearn.simulation.coalition.bootstrap import Coalition
+from tclearn.simulation.coalition.wire.joint_key import packing_of
+from tclearn.simulation.runs.wiretap import KIND, Content, on_the_wire
+
+from .epoch_keys import read_card
+from .on_disk import draft_of
+
+Name: TypeAlias = tuple[int, NodeId, Digest]
+"""An update's slot, author and digest; an equivocating author submits two in one slot."""
+Payload: TypeAlias = NDArray[np.int64]
+
+
+class Overheard:
+    """The messages that an observer has read, sorted by subject."""
+
+    def __init__(
+        self,
+        coalition: Coalition,
+        own: frozenset[NodeId],
+        epochs: Sequence[Sequence[EpochCandidate]] = (),
+        *,
+        breaks_encryption: bool = False,
+        breaks_keys: bool = False,
+    ) -> None:
+        """Start with the public knowledge of a run, and the keys and updates of `own` hospitals.
+
+        `epochs` has the epoch records of each branch of the ledger. With `breaks_encryption` the
+        observer decrypts updates without a key; with `breaks_keys` it reads the key exchange.
+        """
+        self.own = own
+        """The hospitals whose keys it has."""
+        self.submitted: set[Name] = set()
+        """Updates that it has heard of."""
+        self.updates: set[Name] = set()
+        """Updates that it has recovered."""
+        self.models: set[Digest] = set()
+        """Tensor digests of the models that it has, except the first."""
+        self.sums: set[frozenset[Name]] = set()
+        """The sets of updates whose sum it has."""
+        norm, first = coalition.plan.norm, coalition.first_model
+        self._norm = None if norm is None else norm.rule
+        self._breaks_encryption = breaks_encryption
+        self._epochs, self._cards = tuple(epochs), list[KeyCard]()
+        self._secrets, self._chain_id = coalition.first_secrets, coalition.chain_id
+        self._holders = coalition.nodes if breaks_keys else own
+        self._sum_keys = coalition.sum_keys
+        self._files = {first.claim.tensor_digest: first.file}
+        self._entries: dict[Name, Content] = {}
+        self._deltas: dict[Name, bytes] = {}
+        self._plain: dict[Name, bytes] = {}
+        self._encrypted: dict[Name, Payload] = {}
+        self._masked: dict[Name, Words] = {}
+        self._collections: set[int] = set()
+        self._masked_sums: list[tuple[Sequence[Name], Words]] = []
+        self._proofs: dict[Name, bytes] = {}
+        self._pledges: dict[Name, bytes] = {}
+        self._seeds: dict[tuple[int, NodeId], bytes] = {}
+        self._pairs: dict[tuple[int, frozenset[NodeId]], bytes] = {}
+        self._shares: dict[tuple[int, NodeId, int], dict[NodeId, bytes]] = {}
+        self._counted: dict[int, Sequence[Name]] = {}
+        self._totals: list[tuple[Sequence[Name], bytes]] = []
+        self._payloads: dict[Name, Payload] = {}
+        self._remainders: dict[frozenset[Name], Payload] = {}
+        self._steps: dict[tuple[Digest, Digest], frozenset[NodeId]] = {}
+
+    def take(self, message: Content) -> None:
+        """Sort a message by the disclosure that its class declares."""
+        match _disclosure_of(cast(str, message[KIND])):
+            case Disclosure.UPDATE:
+                self._take_update(message)
+            case Disclosure.CIPHERTEXTS:
+                self._take_terms(message)
+            case Disclosure.SEEDS:
+                self._take_seeds(message)
+            case Disclosure.KEY_CARD:
+                self._cards.append(read_card(cast(Content, message["card"])))
+            case Disclosure.DRAFT if message["draft"] is not None:
+                self.take_draft(cast(Content, message["draft"]))
+            case Disclosure.BLOCKS:
+                self._take_missed(message)
+            case Disclosure.DRAFT | Disclosure.NOTHING:
+                pass
+
+    def _take_terms(self, request: Content) -> None:
+        slot = cast(int, request["slot"])
+        for term in cast("list[Content]", request["terms"]):
+            name = (slot, cast(NodeId, term["author"]), cast(Digest, term["update"]))
+            self.submitted.add(name)
+            self._encrypted[name] = self._ciphertexts(term["payload"])
+
+    def _take_update(self, update: Content) -> None:
+        name = self._enter(cast(int, update["slot"]), update["entry"])
+        payload, pledge = cast(bytes, update["payload"]), cast(bytes, update["pledge"])
+        if update["delta"]:
+            self._deltas[name] = cast(bytes, update["delta"])
+        if update["proof"]:
+            self._proofs[name] = cast(bytes, update["proof"])
+        if pledge:
+            self._pledges[name] = pledge
+            words = read_words(payload, payload_count(params_of(self._rule)))
+            if words is not None:
+                self._masked[name] = words
+        elif payload and self._sum_keys:
+            self._encrypted[name] = self._ciphertexts(payload)
+        elif payload:
+            self._plain[name] = payload
+
+    def _take_seeds(self, shown: Content) -> None:
+        """Note the seeds and shares that unmask a collection."""
+        slot, sender = self._collection_before(shown["slot"]), cast(NodeId, shown["author"])
+        if shown["own_seed"]:
+            self._seeds[slot, sender] = cast(bytes, shown["own_seed"])
+        for partner, opening in cast("list[tuple[NodeId, Content]]", shown["pairs"]):
+            self._pairs[slot, frozenset((sender, partner))] = cast(bytes, opening["seed"])
+        for author, number, share in cast("list[tuple[NodeId, int, bytes]]", shown["shares"]):
+            self._shares.setdefault((slot, author, number), {})[sender] = share
+        if shown["vectors"] is not None:
+            self._take_vectors(sender, cast(Content, shown["vectors"]))
+
+    def _take_vectors(self, author: NodeId, shown: Content) -> None:
+        """Note the masked update that an author publishes in a dispute."""
+        payload = cast(bytes, shown["payload"])
+        words = read_words(payload, payload_count(params_of(self._rule)))
+        for name, pledge in self._pledges.items():
+            is_it = name[1] == author and decode_pledge(pledge).payload == sha256(payload)
+            if is_it and words is not None:
+                self._masked[name] = words
+
+    def _collection_before(self, slot: Value) -> int:
+        """The slot of the collection that a slot unmasks: usually the one before."""
+        earlier = [at for at in self._collections if at < cast(int, slot)]
+        return max(earlier, default=0)
+
+    def _take_missed(self, answer: Content) -> None:
+        """Read the blocks of a state sync, with their files, as proposals."""
+        for payload, files in cast("list[tuple[bytes, list[bytes]]]", answer["blocks"]):
+            block, known = decode_block(payload)[0], {sha256(each): each for each in files}
+            draft = draft_of(known.__getitem__, block) if files else None
+            if draft is not None:
+                self.take_draft(cast(Content, on_the_wire(draft)))
+        if answer["model"]:
+            model = cast(bytes, answer["model"])
+            self.models.add(tensor_digest(model))
+
+    def take_draft(self, draft: Content) -> None:
+        """Note the updates, the sum and the model of a proposal or a block."""
+        candidate, core = cast(Content, draft["candidate"]), cast(Content, draft["core"])
+        slot, total = cast(int, core["height"]), cast(bytes, draft["total"])
+        collects = candidate[KIND] == "CollectionCandidate"
+        if not collects and candidate[KIND] != "ModelCandidate":
+            return
+        opens = not collects and candidate["collection"] is not None
+        of = self._collection_before(slot) if opens else slot
+        names = [self._enter(of, entry) for entry in cast("list[Value]", candidate["updates"])]
+        if not opens:
+            self._counted[slot] = names
+            self._proofs.update(zip(names, cast("list[bytes]", draft["proofs"]), strict=False))
+            self._pledges.update(zip(names, cast("list[bytes]", draft["pledges"]), strict=False))
+        if collects:
+            self._collections.add(slot)
+            words = read_words(total, payload_count(params_of(self._rule)))
+            if words is not None:
+                self._masked_sums.append((names, words))
+            return
+        self._take_model(slot, candidate, cast(bytes, draft["file"]))
+        if total:
+            self._totals.append((names, total))
+
+    def _take_model(self, slot: int, candidate: Content, file: bytes) -> None:
+        tensors = cast(Digest, cast(Content, candidate["model"])["tensors"])
+        if not _is_model(file, tensors):
+            return
+        self.models.add(tensors)
+        self._files[tensors] = file
+        entries = cast("list[Content]", candidate["updates"])
+        authors = frozenset(cast(NodeId, each["author"]) for each in entries)
+        self._steps[cast(Digest, candidate["base"]), tensors] = authors
+        if candidate["scheme"] == "sequential" and candidate["base"] in self._files:
+            # The update is the difference of the two, but for rounding, which changes its digest.
+            self.updates.update(self._counted.get(slot, ()))
+
+    def _enter(self, slot: int, entry: Value) -> Name:
+        content = cast(Content, entry)
+        name = (slot, cast(NodeId, content["author"]), cast(Digest, content["update"]))
+        self.submitted.add(name)
+        self._entries[name] = content
+        return name
+
+    def _ciphertexts(self, data: Value) -> Payload:
+        rule = self._rule
+        return bfv.read(cast(bytes, data), packing_of(rule), payload_count(params_of(rule)))
+
+    @property
+    def _rule(self) -> NormRule:
+        if self._norm is None:
+            raise Violation("BAD_PROOF", "a coalition that proves norms", "another")
+        return self._norm
+
+
+@cache
+def _disclosure_of(kind: str) -> Disclosure:
+    """The disclosure of a kind of message; other parts of messages have none of their own."""
+    named = (each for each in WireMessage.__subclasses__() if each.__name__ == kind)
+    return next((each.discloses for each in named), Disclosure.NOTHING)
+
+
+def _is_model(file: bytes, tensors: Digest) -> bool:
+    with suppress(TensorFileError):
+        return tensor_digest(file) == tensors
+    return False
+
+
+def parts_of(value: Value) -> Iterator[Content]:
+    """Yield a message, then each nested part of it that has a kind."""
+    if isinstance(value, Mapping):
+        if KIND in value:
+            yield value
+        for each in value.values():
+            yield from parts_of(each)
+    elif isinstance(value, list):
+        for each in value:
+            yield from parts_of(each)

@@ -1,0 +1,106 @@
+"""Converts the core of a trust graph into a scenario, with one hospital per node.
+
+Validators outside the core are dropped, as if unresponsive; they are in no relevant quorum.
+Hospitals keep the names of their nodes where a scenario allows them.
+"""
+
+import re
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from tclearn.config.checks import DEFAULT
+from tclearn.config.scenario import HOSPITALS_MAX
+from tclearn.config.yaml_loader import as_yaml
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.identity import NodeId
+
+from .errors import TrustError
+from .graph import ORGANISATION
+from .report import QuorumAnalysis
+
+TAGS: Final = (ORGANISATION, "country")
+"""Attributes of nodes that become tags of hospitals."""
+
+_NAME_MAX: Final = 60
+"""The longest name, which leaves room for a number after it."""
+
+
+def core_scenario(report: QuorumAnalysis) -> str:
+    """Write the core of a network as a scenario file.
+
+    Raises:
+        TrustError: There is no core, or it has more nodes than a scenario has hospitals.
+    """
+    graph, core = report.graph, report.core
+    if not 1 <= len(core) <= HOSPITALS_MAX:
+        found = f"found {len(core)} nodes in the core"
+        raise TrustError(f"{graph.source}: expected 1 to {HOSPITALS_MAX} hospitals, {found}")
+    called = graph.names()
+    members = [each for each in graph.members if each.node in core]
+    names = dict(
+        zip((each.node for each in members), _named(called[m.node] for m in members), strict=True)
+    )
+    sets = {names[node]: _set(graph.quorum_sets[node], names) for node in names}
+    alike = len({str(each) for each in sets.values()}) == 1
+    tags = {
+        tag: _tag({names[m.node]: m.attributes[tag] for m in members if tag in m.attributes})
+        for tag in TAGS
+        if any(tag in each.attributes for each in members)
+    }
+    tree = {
+        "scenario": next(iter(_named([Path(graph.source).stem]))),
+        "description": f"The {len(members)} nodes that hold a quorum.",
+        "rounds": 1,
+        "hospitals": list(names.values()),
+        "tags": tags,
+        "protocol": {
+            "name": "scp",
+            "rule": "quorum-sets",
+            "quorum_sets": {DEFAULT: next(iter(sets.values()))} if alike else sets,
+        },
+    }
+    return as_yaml(tree)
+
+
+def _tag(values: Mapping[str, str]) -> dict[str, list[str]]:
+    """The hospitals of each value."""
+    known = list(dict.fromkeys(values.values()))
+    words = dict(zip(known, _named(known), strict=True))
+    found: dict[str, list[str]] = {}
+    for name, value in values.items():
+        found.setdefault(words[value], []).append(name)
+    return found
+
+
+def _named(texts: Iterable[str]) -> Iterable[str]:
+    """Unique names of lower-case letters, digits and hyphens."""
+    seen: set[str] = {DEFAULT}
+    for text in texts:
+        word = re.sub(r"[^a-z0-9]+", "-", text.lower()).strip("-")[:_NAME_MAX] or "node"
+        name = word if word[0].isalpha() else f"n{word}"[:_NAME_MAX]
+        first, number = name, 1
+        while name in seen:
+            number += 1
+            name = f"{first}-{number}"
+        seen.add(name)
+        yield name
+
+
+def _set(quorum_set: QuorumSet | None, names: Mapping[NodeId, str]) -> dict[str, Any]:
+    """A quorum set in the syntax of a scenario, without validators outside the core."""
+    if quorum_set is None:
+        raise TrustError("expected a quorum set of each node in the core, found none")
+    inner = [_set(each, names) for each in quorum_set.inner_sets]
+    kept = [each for each in inner if each["threshold"] <= _entries(each)]
+    validators = [names[each] for each in quorum_set.validators if each in names]
+    found: dict[str, Any] = {"threshold": quorum_set.threshold}
+    return (
+        found
+        | ({"validators": validators} if validators else {})
+        | ({"inner_sets": kept} if kept else {})
+    )
+
+
+def _entries(quorum_set: Mapping[str, Any]) -> int:
+    return len(quorum_set.get("validators", ())) + len(quorum_set.get("inner_sets", ()))

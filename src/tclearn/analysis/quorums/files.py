@@ -1,0 +1,180 @@
+"""Reads trust graphs and lists of organisations from JSON files.
+
+Files of nodes are recognised by their structure: stellarbeat's and MobileCoin's list of nodes
+(alone, or under ``nodes``), stellar-core's ``nodes``, python-fbas' ``validators`` and ``qsets``.
+Other text fields are kept as attributes, and the rest is ignored.
+"""
+
+import json
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any, Final, Never, TypeAlias
+
+from tclearn.config.document import read_file
+from tclearn.config.errors import shown
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.text import formed
+
+from .errors import TrustError
+from .graph import ORGANISATION, TrustGraph, TrustNode
+from .quorum_sets import NamedSetReader, NestedSetReader, expect_list, expect_name, expect_object
+
+FILE_SIZE_MAX: Final = 16 * 2**20
+"""The largest file, in bytes."""
+
+NODES_MAX: Final = 10_000
+"""The most nodes of a file."""
+
+_VALUE_MAX: Final = 200
+"""The most characters of an attribute that is kept."""
+
+_ReadNode: TypeAlias = Callable[[dict[str, Any], str], tuple[NodeId, QuorumSet | None]]
+"""Converts an entry and its location for messages into a node and its quorum set."""
+
+
+def read_trust_file(path: Path) -> TrustGraph:
+    """The trust graph in a file.
+
+    Raises:
+        TrustError: The file is not a trust graph.
+    """
+    tree = _read_json(path)
+    if isinstance(tree, dict) and "qsets" in tree:
+        return _named(tree, path)
+    entries = tree.get("nodes") if isinstance(tree, dict) else tree
+    if not isinstance(entries, list):
+        raise TrustError(
+            f"{path}: expected a list of nodes, 'nodes', or 'validators' and 'qsets', found "
+            "something else"
+        )
+    return _listed(entries, path)
+
+
+def read_organisations(path: Path) -> dict[NodeId, str]:
+    """The organisation of each node, from stellarbeat's list of organisations.
+
+    Raises:
+        TrustError: The file is not such a list, or a node is in two organisations.
+    """
+    owners: dict[NodeId, str] = {}
+    for number, entry in enumerate(expect_list(_read_json(path), str(path))):
+        place = f"{path}: organisation {number}"
+        fields = expect_object(entry, place)
+        name = expect_name(fields.get("name") or fields.get("id"), f"{place}: name")
+        for each in expect_list(fields.get("validators"), f"{place}: validators"):
+            node = expect_name(each, f"{place}: a validator")
+            if owners.setdefault(node, name) != name:
+                raise TrustError(
+                    f"{place}: expected each node in one organisation, found {shown(node)} in "
+                    f"'{shown(owners[node])}' and '{shown(name)}'"
+                )
+    return owners
+
+
+def _listed(entries: list[Any], path: Path) -> TrustGraph:
+    sets = NestedSetReader()
+
+    def one(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
+        core = "publicKey" not in entry and "node" in entry
+        node = expect_name(entry.get("node" if core else "publicKey"), f"{place}: its key")
+        value = entry.get("qset" if core else "quorumSet")
+        where = f"{place} ({shown(node)}): quorumSet"
+        # stellar-core writes {} for a node whose quorum set it has not seen.
+        return node, None if value in (None, {}) else sets.get(value, where)
+
+    return _graph(path, entries, one)
+
+
+def _named(tree: Mapping[str, Any], path: Path) -> TrustGraph:
+    sets = NamedSetReader(expect_object(tree["qsets"], f"{path}: qsets"), f"{path}: qsets")
+
+    def one(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
+        name = entry.get("qset")
+        node = expect_name(entry.get("id"), f"{place}: id")
+        return node, None if name is None else sets.get(expect_name(name, f"{place}: qset"))
+
+    return _graph(path, expect_list(tree.get("validators"), f"{path}: validators"), one)
+
+
+def _graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
+    if len(entries) > NODES_MAX:
+        raise TrustError(f"{path}: expected at most {NODES_MAX} nodes, found {len(entries)}")
+    members: list[TrustNode] = []
+    quorum_sets: dict[NodeId, QuorumSet | None] = {}
+    for number, entry in enumerate(entries):
+        place = f"{path}: node {number}"
+        fields = expect_object(entry, place)
+        node, quorum_set = read(fields, place)
+        if node in quorum_sets:
+            raise TrustError(f"{place}: expected each node once, found {shown(node)} twice")
+        quorum_sets[node] = quorum_set
+        members.append(_member(node, fields))
+    return TrustGraph(str(path), tuple(members), quorum_sets)
+
+
+def _member(node: NodeId, fields: dict[str, Any]) -> TrustNode:
+    more = fields.get("attrs")
+    if isinstance(more, dict):
+        fields = {**more, **fields}
+    kept = {
+        formed(key): formed(value)
+        for key, value in fields.items()
+        if isinstance(value, str) and 0 < len(formed(value)) <= _VALUE_MAX
+    }
+    geography = fields.get("geoData")
+    if isinstance(geography, dict) and isinstance(geography.get("countryName"), str):
+        kept["country"] = formed(geography["countryName"])
+    owner = kept.get("organizationId") or kept.get("homeDomain")
+    if owner:
+        kept.setdefault(ORGANISATION, owner)
+    name = kept.get("name") or kept.get("alias") or str(node)
+    return TrustNode(node, name, kept)
+
+
+def _read_json(path: Path) -> Any:
+    """Read JSON strictly: limited size and depth, no duplicate keys, no NaN.
+
+    Raises:
+        ScenarioError: The file cannot be read, or (as a `TrustError`) is not strict JSON.
+    """
+    text = read_file(path, str(path), FILE_SIZE_MAX)
+    try:
+        return json.loads(text, object_pairs_hook=_once, parse_constant=_refused)
+    except json.JSONDecodeError as error:
+        place = f"{path}:{error.lineno}:{error.colno}"
+        raise TrustError(f"{place}: expected JSON; {_cause(error)}") from None
+    except RecursionError:
+        raise TrustError(f"{path}: expected less deeply nested lists and objects") from None
+    except _KeyTwiceError as error:
+        raise TrustError(f"{path}: expected each key once, found {error} twice") from None
+    except ValueError as error:  # NaN, or a number of too many digits
+        raise TrustError(f"{path}: expected plain numbers; {error}") from None
+
+
+def _cause(error: json.JSONDecodeError) -> str:
+    before, rest = error.doc[: error.pos].rstrip(), error.doc[error.pos :]
+    if rest.startswith(("//", "/*", "#", "```")):
+        return "remove the comment or code fence"
+    if before.endswith(",") and rest.startswith(("]", "}")):
+        return "remove the comma before this bracket"
+    return error.msg if error.doc.strip() else "the file is empty"
+
+
+class _KeyTwiceError(Exception):
+    """An object has a duplicate key."""
+
+
+def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    found = dict(pairs)
+    if len(found) < len(pairs):
+        seen: set[str] = set()
+        for key, _ in pairs:
+            if key in seen:
+                raise _KeyTwiceError(f"'{shown(key)}'")
+            seen.add(key)
+    return found
+
+
+def _refused(text: str) -> Never:
+    raise ValueError(f"found {text}")

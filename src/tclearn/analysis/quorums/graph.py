@@ -1,0 +1,136 @@
+"""A trust graph: nodes with their attributes and quorum sets."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
+from difflib import get_close_matches
+
+from tclearn.config.errors import shown
+from tclearn.consensus.quorums.analysis import Fbas
+from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.text import alike, folded, formed, listed
+
+from .errors import TrustError
+
+_EXAMPLES_MAX = 3
+
+ORGANISATION = "organisation"
+"""The attribute that names the operator of a node."""
+
+
+@dataclass(frozen=True, slots=True)
+class TrustNode:
+    """One node."""
+
+    node: NodeId
+    """Its identity in quorum sets."""
+    name: str
+    """Its display name; by default its identity."""
+    attributes: Mapping[str, str]
+    """Its other text fields in the file, such as country and organisation."""
+
+
+@dataclass(frozen=True, slots=True)
+class TrustGraph:
+    """All nodes and their quorum sets."""
+
+    source: str
+    """The name of the file or scenario, for messages."""
+    members: tuple[TrustNode, ...]
+    """The nodes, in the order of the file."""
+    quorum_sets: Mapping[NodeId, QuorumSet | None]
+    """The quorum set of each node; None if unknown."""
+
+    def fbas(self) -> Fbas:
+        """The network, for the analysis."""
+        return Fbas({each.node: self.quorum_sets[each.node] for each in self.members})
+
+    def names(self) -> dict[NodeId, str]:
+        """The display name of each node; a shared name is followed by the identity."""
+        count: dict[str, int] = {}
+        for each in self.members:
+            count[each.name] = count.get(each.name, 0) + 1
+        return {
+            each.node: each.name if count[each.name] == 1 else f"{each.name} ({each.node})"
+            for each in self.members
+        }
+
+    def find(self, names: Collection[str]) -> frozenset[NodeId]:
+        """The nodes of these identities, names or organisations; commas separate several.
+
+        Raises:
+            TrustError: A name matches no node.
+        """
+        return frozenset(node for name in names for node in self._find(formed(name)))
+
+    def _find(self, name: str) -> frozenset[NodeId]:
+        if name in self.quorum_sets:
+            return frozenset({NodeId(name)})
+        found = frozenset(
+            each.node
+            for each in self.members
+            if name in (each.name, each.attributes.get(ORGANISATION))
+        )
+        if found:
+            return found
+        if "," in name or not name:  # tried last: "Blockdaemon, Inc." is one name
+            return self.find([part for part in name.split(",") if part.strip()])
+        known = {str(each.node) for each in self.members} | {each.name for each in self.members}
+        known |= {each.attributes.get(ORGANISATION, each.name) for each in self.members}
+        near = get_close_matches(name, sorted(known), n=3)
+        advice = f"; did you mean {' or '.join(map(repr, near))}?" if near else ""
+        raise TrustError(f"{self.source}: expected one of its nodes, found '{shown(name)}'{advice}")
+
+    def groups(self, attribute: str) -> dict[NodeId, str]:
+        """The group of each node; a node without the attribute is its own group.
+
+        Raises:
+            TrustError: No node has the attribute.
+        """
+        if not any(attribute in each.attributes for each in self.members):
+            known = sorted({key for each in self.members for key in each.attributes})
+            has = f"it has {', '.join(known)}" if known else "its nodes have none"
+            raise TrustError(
+                f"{self.source}: expected an attribute to merge by, found "
+                f"'{shown(attribute)}'; {has}"
+            )
+        names = self.names()
+        return {
+            each.node: each.attributes.get(attribute, names[each.node]) for each in self.members
+        }
+
+    def remarks(self, groups: Mapping[NodeId, str] | None = None) -> list[str]:
+        """Point out names that may be typing errors, which would change the analysis."""
+        found = []
+        distinct = {id(each): each for each in self.quorum_sets.values() if each is not None}
+        named = {node for each in distinct.values() for node in nodes_of(each)}
+        if unknown := sorted(named - self.quorum_sets.keys()):
+            first = ", ".join(map(self._with_near_name, unknown[:_EXAMPLES_MAX]))
+            found.append(
+                f"Validators that are not nodes of the file count as failed ({len(unknown)}): "
+                f"{first}{', …' if len(unknown) > _EXAMPLES_MAX else '.'}"
+            )
+        owners = [each.attributes.get(ORGANISATION, "") for each in self.members]
+        found += [
+            f"{listed(names)} differ in spelling only, and count as {len(names)} groups."
+            for names in alike(owners if groups is None else groups.values())
+        ]
+        return found
+
+    def _with_near_name(self, validator: str) -> str:
+        known = {
+            folded(name): each.node for each in self.members for name in (each.name, each.node)
+        }
+        near = get_close_matches(folded(validator), known, n=1, cutoff=0.75)
+        advice = f" (did you mean '{shown(known[near[0]])}'?)" if near else ""
+        return f"'{shown(validator)}'{advice}"
+
+    def with_organisations(self, owners: Mapping[NodeId, str]) -> "TrustGraph":
+        """The same graph, with the organisations of another file."""
+        members = tuple(
+            replace(each, attributes={**each.attributes, ORGANISATION: owners[each.node]})
+            if each.node in owners
+            else each
+            for each in self.members
+        )
+        return replace(self, members=members)

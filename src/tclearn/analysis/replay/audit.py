@@ -1,0 +1,138 @@
+"""Levels L4 and L5 of a run: rebuild its inputs, judge again, replay.
+
+torch and simpy take seconds to load: the modules that need them are imported when they are called.
+"""
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from tclearn.crypto.digest import Digest
+from tclearn.ledger.audit.chains import ConvictionScope
+from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.target import replica_directories
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.storage.segments import segment_path
+from tclearn.simulation.engine.directory import SCENARIO_FILE
+from tclearn.simulation.runs.walk import Broken, ChainStep, walk
+
+from .report import Progress, ReplayLevel, ReplayReport, ReplayReportBuilder
+
+if TYPE_CHECKING:
+    from tclearn.simulation.runs.inputs import RunInputs
+
+
+@dataclass(frozen=True, slots=True)
+class ChainReplicas:
+    """The replicas of a run that begin with one genesis."""
+
+    chain_id: Digest
+    """Core hash of the genesis."""
+    genesis: Genesis
+    """Its content."""
+    replicas: list[Path] = field(default_factory=list)
+    """Their folders."""
+
+
+def audit_by_replay(
+    run: Path,
+    level: ReplayLevel,
+    progress: Progress = lambda _task, _done, _total: None,
+    data: Path | None = None,
+    anchored: Digest | None = None,
+) -> ReplayReport:
+    """Judge every candidate of a run again and, at level L5, run it again.
+
+    Nothing is written into the run. The checks of the lower levels are not repeated: an audit
+    at these levels is `ledger.audit.audit_run` and this.
+
+    Args:
+        run: The run directory.
+        level: How far to go.
+        progress: Called with what is being done, how far it is, and how far it goes.
+        data: The data that the run learned from, if they are not where they were.
+        anchored: The genesis that an anchor names, if there is one.
+
+    Raises:
+        ScenarioError: When ``data`` are others.
+        StoreError: When ``run`` is not a run directory, or there is no room for the replay.
+    """
+    tally = ReplayReportBuilder()
+    groups = by_genesis(run, tally)
+    begun = {each.name: group.chain_id for group in groups for each in group.replicas}
+    law = ConvictionScope(begun, anchored)
+    for group in groups:
+        inputs = inputs_of(run, group, tally, data, alone=len(groups) == 1)
+        if inputs is None:
+            continue
+        from .rerun import rerun
+        from .retrain import retrain
+        from .revalidate import revalidate
+
+        revalidate(run, group.replicas, inputs, tally, progress, law)
+        if level == "L5":
+            retrain(run, group.replicas, inputs, tally, progress)
+            rerun(run, group.replicas, inputs, tally, progress)
+    return tally.report()
+
+
+def by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
+    """Group the replicas of a run by their genesis, first those that others are held against."""
+    groups: dict[Digest, ChainReplicas] = {}
+    reference = reference_of(run).directory
+    main: Digest | None = None
+    for directory in replica_directories(run):
+        match next(walk(directory), None):
+            case None:
+                tally.leave(f"{directory.name}: contains no block")
+            case Broken(violation=violation):
+                reason = f"its genesis is invalid ({violation.code})"
+                tally.leave(f"{directory.name}: not replayed: {reason}")
+            case ChainStep(after=state):
+                group = groups.setdefault(
+                    state.chain_id, ChainReplicas(state.chain_id, state.genesis)
+                )
+                group.replicas.append(directory)
+                main = state.chain_id if directory == reference else main
+    return sorted(groups.values(), key=lambda each: each.chain_id != main)
+
+
+def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:
+    """The replicas that a replay is compared with; of others it is said that they are not."""
+    groups = by_genesis(run, tally)
+    for group in groups[1:]:
+        names = ", ".join(each.name for each in group.replicas)
+        tally.leave(f"{names}: not replayed: another genesis; see tclearn audit")
+    return groups[0] if groups else None
+
+
+def inputs_of(
+    run: Path, group: ChainReplicas, tally: ReplayReportBuilder, data: Path | None, *, alone: bool
+) -> "RunInputs | None":
+    """The inputs that a genesis names; None, and why in the tally, where there are no such."""
+    from tclearn.simulation.runs.inputs import SCENARIO_DIFFERS, IncomparableError, rebuild
+
+    replicas, first = group.replicas, group.replicas[0]
+    names = "the run" if alone else ", ".join(each.name for each in replicas)
+    try:
+        inputs = rebuild(run, group.genesis, data)
+    except IncomparableError as error:
+        tally.leave(f"{names}: not revalidated or replayed: {error}")
+        return None
+    if isinstance(inputs, tuple):
+        for violation in inputs:
+            of_scenario = violation.code == SCENARIO_DIFFERS
+            segment = str(segment_path(first, 0).relative_to(run))
+            tally.find(
+                "L4",
+                violation,
+                node=None if alone else first.name,
+                height=0,
+                file=SCENARIO_FILE if of_scenario else segment,
+                offset=None if of_scenario else 0,
+            )
+        tally.leave(
+            f"{names}: not revalidated or replayed: the inputs differ from those of the genesis"
+        )
+        return None
+    return inputs

@@ -1,0 +1,257 @@
+"""Compares runs: settings, results, costs, and where their chains diverge.
+
+This module returns values, and `tclearn compare` prints them. A value is missing if a run did not
+record it, for example because it was killed.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence, Sized
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Literal
+
+import pandas as pd
+
+from tclearn.config.load import resolved
+from tclearn.ledger.audit.target import subject_of
+from tclearn.ledger.errors import StoreError
+from tclearn.simulation.engine.findings import CONDITIONAL, Ending, Invariant
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.summary import Loss, Score
+
+from .fork_point import ReplicaDivergence, common_replicas, parting
+
+RUNS_MAX = 10
+"""Runs that are compared at once."""
+
+Unit = Literal["text", "count", "ppm", "loss", "us", "bytes"]
+Value = str | int | float | bool | None
+Better = Literal["more", "less"]
+
+
+@dataclass(frozen=True, slots=True)
+class ComparisonRow:
+    """One thing, of every run."""
+
+    name: str
+    """The quantity that is compared."""
+    unit: Unit
+    """How its values are to be read."""
+    values: tuple[Value, ...]
+    """One for each run, in their order; None where a run does not say."""
+    better: Better | None = None
+    """Which direction is better, where one is."""
+
+    @property
+    def best(self) -> tuple[int, ...]:
+        """Numbers of the runs with the best value; none where all are equal or nothing is better.
+
+        Runs that do not say are left out.
+        """
+        return self._extreme(more=self.better == "more")
+
+    @property
+    def worst(self) -> tuple[int, ...]:
+        """Numbers of the runs with the worst value, by the same rule."""
+        return self._extreme(more=self.better == "less")
+
+    def _extreme(self, *, more: bool) -> tuple[int, ...]:
+        known = [each for each in self.values if isinstance(each, int | float)]
+        if self.better is None or len(set(known)) < 2:
+            return ()
+        extreme = max(known) if more else min(known)
+        return tuple(number for number, each in enumerate(self.values) if each == extreme)
+
+
+@dataclass(frozen=True, slots=True)
+class Comparison:
+    """Runs side by side."""
+
+    runs: tuple[str, ...]
+    """Their directories."""
+    sections: Mapping[str, tuple[ComparisonRow, ...]]
+    """The lines by what they are about."""
+    parting: ReplicaDivergence | None
+    """Of two runs."""
+
+
+def compare(runs: Sequence[RunResult]) -> Comparison:
+    """Set runs side by side.
+
+    Raises:
+        ReportError: When there are too few or too many, or a table is damaged.
+    """
+    if not 2 <= len(runs) <= RUNS_MAX:
+        raise ReportError(f"expected 2 to {RUNS_MAX} runs to compare, found {len(runs)}")
+    sections = {
+        "scenario": tuple(_scenario(runs)),
+        "outcome": tuple(_outcome(runs)),
+        "verdicts": tuple(_verdicts(runs)),
+        "scores": tuple(_scores(runs)),
+        "rounds": tuple(_rounds(runs)),
+        "messages": tuple(_messages(runs)),
+        "computing": tuple(_stages(runs, "computing", "busy_us", "us")),
+        "sending": tuple(_stages(runs, "sending", "size_bytes", "bytes")),
+    }
+    parting = _parting(runs[0].path, runs[1].path) if len(runs) == 2 else None
+    return Comparison(tuple(str(each.path) for each in runs), sections, parting)
+
+
+def _scenario(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+    """The keys in which the scenarios differ; the name counts, the description does not."""
+    flat = [dict(_flat(resolved(run.scenario))) for run in runs]
+    names = dict.fromkeys(name for each in flat for name in each if name != "description")
+    for name in names:
+        values = tuple(each.get(name) for each in flat)
+        if any(value != values[0] for value in values):
+            yield ComparisonRow(
+                name, "text", tuple(None if each is None else str(each) for each in values)
+            )
+
+
+def _flat(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the non-empty values of nested mappings, by their dotted paths."""
+    if isinstance(tree, Mapping):
+        for key, value in tree.items():
+            yield from _flat(value, f"{path}.{key}" if path else str(key))
+    elif isinstance(tree, list) and any(isinstance(each, Mapping) for each in tree):
+        for number, value in enumerate(tree):
+            yield from _flat(value, f"{path}.{number}")
+    elif isinstance(tree, list):
+        if tree:
+            yield path, ", ".join(map(str, tree))
+    else:
+        yield path, tree
+
+
+def _outcome(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+    facts = [run.facts for run in runs]
+    scores = [each.global_score or Score(None, None) for each in facts]
+    losses = [each.global_loss or Loss(None, None) for each in facts]
+    yield ComparisonRow("status", "text", tuple(run.status for run in runs))
+    yield ComparisonRow("as expected", "text", tuple(each.as_expected for each in facts))
+    yield ComparisonRow("models accepted", "count", tuple(each.accepted for each in facts))
+    yield ComparisonRow("models rejected", "count", tuple(each.rejected for each in facts))
+    yield ComparisonRow("score on G, first", "ppm", tuple(each.first for each in scores))
+    yield ComparisonRow("score on G, final", "ppm", tuple(each.final for each in scores), "more")
+    tested = tuple((each.test_score or {}).get("coalition") for each in facts)
+    yield ComparisonRow("score on T", "ppm", tested, "more")
+    yield ComparisonRow("loss on G, final", "loss", tuple(each.final for each in losses), "less")
+    yield ComparisonRow("simulated time", "us", tuple(each.simulated_us for each in facts), "less")
+    yield ComparisonRow("nodes caught", "count", tuple(_length(each.accused) for each in facts))
+    quarantined = tuple(_length(each.quarantined_honest) for each in facts)
+    yield ComparisonRow("honest in quarantine", "count", quarantined)
+
+
+def _verdicts(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+    for each in Invariant:
+        found = [run.facts.verdicts.get(each) for run in runs]
+        if each not in CONDITIONAL or any(found):
+            yield ComparisonRow(
+                each, "text", tuple(None if one is None else one.verdict for one in found)
+            )
+
+
+def _scores(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+    """Of the model accepted last, what the hospitals measured on their own L."""
+    last = [_last_local(run) for run in runs]
+    yield ComparisonRow(
+        "score on L, mean",
+        "ppm",
+        tuple(None if each is None else int(each.mean()) for each in last),
+        "more",
+    )
+    yield ComparisonRow(
+        "score on L, worst hospital",
+        "ppm",
+        tuple(None if each is None else int(each.min()) for each in last),
+        "more",
+    )
+    best = (_table(run, lambda run: run.rounds["global_score"].max()) for run in runs)
+    yield ComparisonRow("score on G, best candidate", "ppm", tuple(map(_whole, best)), "more")
+
+
+def _last_local(run: RunResult) -> "pd.Series[int] | None":
+    def measured(run: RunResult) -> Any:
+        accepted, scores = run.rounds[run.rounds["type"] == "accepted"], run.scores("local")
+        last = accepted["height"].iloc[-1] if len(accepted) else None
+        return scores.loc[last].dropna() if last in scores.index else None
+
+    found = _table(run, measured)
+    return None if found is None or not len(found) else found
+
+
+def _rounds(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+    latencies = [
+        _table(run, lambda run: run.rounds["decided_us"].diff().fillna(run.rounds["decided_us"]))
+        for run in runs
+    ]
+
+    def of(name: str, value: Callable[[Any], Any]) -> ComparisonRow:
+        values = (None if each is None or each.empty else value(each) for each in latencies)
+        return ComparisonRow(name, "us", tuple(map(_whole, values)), "less")
+
+    yield ComparisonRow(
+        "heights", "count", tuple(None if each is None else len(each) for each in latencies)
+    )
+    yield of("time of a round, median", lambda each: each.median())
+    yield of("time of a round, 95 %", lambda each: each.quantile(0.95))
+    yield of("time of a round, longest", lambda each: each.max())
+
+
+def _messages(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+    sums = [_table(run, lambda run: run.messages.sum(numeric_only=True)) for run in runs]
+    for name, column, unit, better in _MESSAGES:
+        values = tuple(None if each is None else int(each[column]) for each in sums)
+        yield ComparisonRow(name, unit, values, better)
+
+
+_MESSAGES: tuple[tuple[str, str, Unit, Better | None], ...] = (
+    ("messages", "message_count", "count", "less"),
+    ("bytes", "size_bytes", "bytes", "less"),
+    ("messages held back", "held_count", "count", None),
+    ("messages cut off", "dropped_count", "count", None),
+)
+
+
+def _stages(
+    runs: Sequence[RunResult], kind: str, column: str, unit: Unit
+) -> Iterator[ComparisonRow]:
+    """The cost of each stage, summed over the hospitals."""
+
+    def summed(run: RunResult) -> Any:
+        stages = run.stages[run.stages["kind"] == kind]
+        return stages.groupby("stage", sort=False)[column].sum().to_dict()
+
+    found = [_table(run, summed) for run in runs]
+    for stage in dict.fromkeys(stage for each in found if each is not None for stage in each):
+        values = (None if each is None else int(each.get(stage, 0)) for each in found)
+        yield ComparisonRow(str(stage), unit, tuple(values))
+
+
+def _table(run: RunResult, read: Callable[[RunResult], Any]) -> Any:
+    """Read from a run's tables; None if the run did not write them.
+
+    Raises:
+        ReportError: When a table is missing or damaged that should be there.
+    """
+    if run.status not in frozenset(Ending) and not run.has_tables:
+        return None
+    return read(run)
+
+
+def _whole(value: Any) -> int | None:
+    return None if value is None or pd.isna(value) else round(value)
+
+
+def _length(value: Sized | None) -> int | None:
+    return None if value is None else len(value)
+
+
+def _parting(first: Path, second: Path) -> ReplicaDivergence | None:
+    """Go along the first replica that both runs have; None where they share none."""
+    try:
+        pairs = common_replicas(subject_of(first), subject_of(second))
+    except StoreError:
+        return None
+    return next((parting(*pair) for pair in pairs), None)

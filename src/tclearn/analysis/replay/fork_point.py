@@ -1,0 +1,83 @@
+"""Finds the height and the first field at which two chains diverge."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import zip_longest
+from pathlib import Path
+
+from tclearn.ledger.audit.target import AuditTarget
+from tclearn.simulation.runs.walk import Broken, ChainStep, walk
+
+from .divergence import Divergence, first_divergence
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaDivergence:
+    """The common prefix of two replicas, and the place where they diverge."""
+
+    replica: str
+    """The owners of the two replicas."""
+    common_height: int
+    """The last height at which they hold the same block; -1 where they share no genesis."""
+    height: int | None
+    """The first height at which they differ; None where they do not."""
+    sentence: str
+    """All of it in words."""
+    field: Divergence | None = None
+    """The first field of the blocks there that differs."""
+    compared: bool = True
+    """Whether both could be read as far as the shorter one goes, and hold anything."""
+
+
+def common_replicas(first: AuditTarget, second: AuditTarget) -> Iterator[tuple[Path, Path]]:
+    """Yield the replicas to compare: those of one name, or the two that were asked for."""
+    if first.alone and second.alone:
+        yield first.replicas[0], second.replicas[0]
+        return
+    theirs = {each.name: each for each in second.replicas}
+    for each in first.replicas:
+        if each.name in theirs:
+            yield each, theirs[each.name]
+
+
+def parting(first: Path, second: Path) -> ReplicaDivergence:
+    """Go along two replicas.
+
+    Raises:
+        StoreError: When one cannot be read.
+    """
+    name = first.name if first.name == second.name else f"{first.name} and {second.name}"
+    common = -1
+    for one, other in zip_longest(walk(first), walk(second)):
+        if isinstance(one, Broken) or isinstance(other, Broken):
+            said = f"cannot be compared from height {common + 1} on: see tclearn audit"
+            return ReplicaDivergence(
+                name, common, None, f"the chains of {name} {said}", compared=False
+            )
+        if one is None or other is None:
+            where = first if one is None else second
+            if common < 0:
+                said = f"{where} contains no block that can be compared"
+                return ReplicaDivergence(name, common, None, said, compared=False)
+            said = f"are the same up to height {common}, where that of {where} ends"
+            return ReplicaDivergence(name, common, None, f"the chains of {name} {said}")
+        if one.core_hash != other.core_hash:
+            return _parted(name, common, one, other)
+        common += 1
+    if common < 0:
+        return ReplicaDivergence(
+            name, common, None, f"{name}: neither contains a block", compared=False
+        )
+    return ReplicaDivergence(
+        name, common, None, f"the chains of {name} are the same, height {common}"
+    )
+
+
+def _parted(name: str, common: int, one: ChainStep, other: ChainStep) -> ReplicaDivergence:
+    found = first_divergence(one.block.core, other.block.core)
+    field = "" if found is None else f": {found}"
+    if common < 0:
+        said = f"the runs have different genesis blocks (another coalition or another run){field}"
+        return ReplicaDivergence(name, common, 0, said, found)
+    said = f"the chains of {name} diverge at height {common + 1}{field}"
+    return ReplicaDivergence(name, common, common + 1, said, found)

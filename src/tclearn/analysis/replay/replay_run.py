@@ -1,0 +1,192 @@
+"""``tclearn replay``: repeats a run from its inputs, and compares all that it recorded.
+
+Level L5 of an audit compares core hashes; this also compares the trace line by line. An unfinished
+run, or a run up to a given slot, is compared with the beginning of the replay.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.audit.target import replica_directories
+from tclearn.simulation.engine.directory import TRACE_FILE, replica_name
+from tclearn.simulation.engine.findings import WHOLE, Ending
+from tclearn.simulation.runs.summary import stated_by
+from tclearn.simulation.runs.walk import ChainStep, walk
+
+from .audit import inputs_of, main_group
+from .report import Progress, ReplayReportBuilder
+from .traces import TraceComparison, compare_traces
+
+if TYPE_CHECKING:
+    from tclearn.simulation.runs.inputs import RunInputs
+
+    from .timeline import Timeline
+
+_End = tuple[int | None, str | None]
+_NOTHING: _End = (None, None)
+_NO_LINE = "no line"
+_ENOUGH = 15
+"""The signal number that stops a replay that has gone far enough."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaPair:
+    """One replica, as recorded and as replayed."""
+
+    recorded_height: int | None
+    """Of its last sound block; None where there is none."""
+    recorded_head: str | None
+    """Core hash of that block, in hexadecimal."""
+    replayed_height: int | None
+    """The same of the replay."""
+    replayed_head: str | None
+    """The same of the replay."""
+
+
+@dataclass(frozen=True, slots=True)
+class Replay:
+    """The result of a replay."""
+
+    status: str
+    """The status that the run reports: ``finished``, ``interrupted`` …"""
+    replayed: bool
+    """Whether it could be done at all."""
+    whole: bool
+    """Whether it went to the end of the run."""
+    trace: TraceComparison | None
+    """The traces compared; None where there was nothing to compare."""
+    stated_digest: str | None
+    """The trace digest in the run's summary."""
+    replayed_digest: str | None
+    """That of the replay."""
+    replicas: Mapping[str, ReplicaPair]
+    """By folder."""
+    findings: tuple[Finding, ...]
+    """Where blocks, or the inputs, differ."""
+    unchecked: tuple[str, ...]
+    """The parts that could not be compared, with reasons."""
+
+    @property
+    def differences(self) -> tuple[str, ...]:
+        """The differences, the earliest first."""
+        found = tuple(str(each) for each in self.findings)
+        trace = self.trace
+        if trace is None:
+            return found
+        if trace.parting is not None:
+            expected, there = trace.parting.replayed, trace.parting.recorded
+            line = f"line {trace.parting.line} of {TRACE_FILE}"
+            return (f"{line}: expected {expected or _NO_LINE}, found {there or _NO_LINE}", *found)
+        if self.stated_digest not in (None, trace.recorded):
+            stated = f"the digest {self.stated_digest} that run.json states"
+            return (*found, f"{TRACE_FILE}: expected {stated}, found {trace.recorded}")
+        return found
+
+    @property
+    def exit_status(self) -> int:
+        """0 if all is equal, 1 if something differs, 3 if not all could be compared."""
+        if self.differences:
+            return 1
+        return 3 if self.unchecked or not self.replayed else 0
+
+
+def replay(
+    run: Path, progress: Progress, timeline: "Timeline | None" = None, data: Path | None = None
+) -> Replay:
+    """Do a run again and compare it with what it recorded. Nothing is written into the run.
+
+    Args:
+        run: The run directory.
+        progress: Called with what is being done, how far it is, and how far it goes.
+        timeline: Keeps what happened to some hospitals; where it has a last slot, the replay ends
+            there.
+        data: The data that the run learned from, if they are not where they were.
+
+    Raises:
+        ScenarioError: When ``data`` are others.
+        StoreError: When ``run`` is not a run directory, a file cannot be read, or there is no room
+            for the replay.
+    """
+    tally = ReplayReportBuilder()
+    directories = replica_directories(run)
+    group = main_group(run, tally)
+    inputs = None if group is None else inputs_of(run, group, tally, data, alone=True)
+    if group is None or inputs is None:
+        return _not_replayed(run, directories, tally)
+    return _replay(run, directories, group.replicas, inputs, tally, progress, timeline)
+
+
+def _replay(
+    run: Path,
+    directories: Sequence[Path],
+    replicas: Sequence[Path],
+    inputs: "RunInputs",
+    tally: ReplayReportBuilder,
+    progress: Progress,
+    timeline: "Timeline | None",
+) -> Replay:
+    from .rerun import compare_replicas, replayed
+
+    stated = stated_by(run)
+    status = stated.status
+    recorded = {each.name: _end(each) for each in directories}
+    last = max((height for height, _ in recorded.values() if height is not None), default=0)
+    until = None if timeline is None else timeline.until
+    reached = 0
+
+    def show(what: str, done: int, total: int) -> None:
+        nonlocal reached
+        reached = max(reached, done)
+        progress(what, done, total)
+
+    def stopped() -> int | None:
+        if timeline is not None and until is not None:
+            enough = timeline.complete
+        else:
+            enough = status not in WHOLE and reached > last
+        return _ENOUGH if enough else None
+
+    with replayed(inputs, show, stopped, timeline) as (again, outcome):
+        whole = outcome.stopped_by is None and status in WHOLE
+        compare_replicas(run, replicas, again, inputs, tally, whole=whole)
+        trace = _traces(run, again.trace, tally, whole=whole)
+        ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
+    if status not in frozenset(Ending):
+        tally.leave(f"the run reports that it is {status}: a truncated ledger would look the same")
+    names = {replica_name(each): end for each, end in ends.items()}
+    pairs = {
+        name: ReplicaPair(*recorded.get(name, _NOTHING), *names.get(name, _NOTHING))
+        for name in sorted(recorded.keys() | names.keys())
+    }
+    digest, report = outcome.trace_digest.hex(), tally.report()
+    compared = (trace, stated.trace_digest, digest, pairs, report.findings, report.unchecked)
+    return Replay(status, True, whole, *compared)
+
+
+def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBuilder) -> Replay:
+    pairs = {each.name: ReplicaPair(*_end(each), *_NOTHING) for each in directories}
+    report, stated = tally.report(), stated_by(run)
+    compared = (stated.trace_digest, None, pairs, report.findings, report.unchecked)
+    return Replay(stated.status, False, False, None, *compared)
+
+
+def _traces(
+    run: Path, again: Path, tally: ReplayReportBuilder, *, whole: bool
+) -> TraceComparison | None:
+    recorded = run / TRACE_FILE
+    if not recorded.is_file():
+        tally.leave(f"the run has no {TRACE_FILE}: only its blocks were compared")
+        return None
+    return compare_traces(recorded, again, whole=whole)
+
+
+def _end(directory: Path) -> _End:
+    """Height and core hash of the last sound block of a replica."""
+    end: _End = _NOTHING
+    for step in walk(directory):
+        if isinstance(step, ChainStep):
+            end = step.after.height, step.core_hash.hex()
+    return end

@@ -1,0 +1,67 @@
+"""Decides which signers of a seal can be convicted of their verdicts.
+
+A verdict depends on the chain before it. A hospital is therefore accountable only if a quorum has
+signed that chain, and its own replica does not diverge from it.
+"""
+
+from collections.abc import Mapping
+
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.audit.chains import ConvictionScope
+from tclearn.ledger.keyring import Keyring
+from tclearn.ledger.seal_verification import sealed_statements, signature_check
+from tclearn.ledger.signatures import invalid
+from tclearn.simulation.runs.walk import ChainStep
+
+
+class Signers:
+    """Follows a replica, together with the others that have its genesis."""
+
+    def __init__(self, law: ConvictionScope, others: Mapping[str, "Signers"]) -> None:
+        """Start.
+
+        Args:
+            law: The hospitals that the chain may convict.
+            others: The same of each replica, by the name of its folder.
+        """
+        self._law = law
+        self._others = others
+        self._keys: Keyring | None = None
+        self._step: ChainStep | None = None
+        self._hashes: list[Digest] = []
+
+    def follow(self, step: ChainStep) -> None:
+        """Take in the next block."""
+        if self._keys is None:
+            self._keys = Keyring(step.block, step.after)
+        else:
+            self._keys.follow(step.block, step.core_hash, step.after.memberships)
+        self._step = step
+        self._hashes.append(step.core_hash)
+
+    def answers(self, node: NodeId, kind: type[Statement]) -> bool:
+        """Whether a hospital can be convicted of its statement of a kind in the last seal."""
+        keys, step = self._keys, self._step
+        if keys is None or step is None or not keys.speaks:
+            return False
+        known = keys.deciding(step.after.height)
+        said = sealed_statements(step.block, step.core_hash, known)
+        return (
+            any(
+                invalid(signature_check("BAD_SIGNATURE", each, known)) is None
+                for each in said
+                if each.node == node and isinstance(each.statement, kind)
+            )
+            and not self._goes_another_way(node)
+            and self._law.convicts(keys.chain_id, node)
+        )
+
+    def _goes_another_way(self, node: NodeId) -> bool:
+        """Whether a quorum has signed another chain in a hospital's own replica."""
+        own = self._others.get(node)
+        if own is None or own._keys is None:
+            return False
+        last = min(len(own._hashes), len(self._hashes) - 1) - 1  # the one before the last seal
+        return last >= 0 and own._hashes[last] != self._hashes[last] and own._keys.speaks

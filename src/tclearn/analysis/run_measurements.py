@@ -1,0 +1,278 @@
+"""A report's own measurements of a run: reference replica, audit and fault tolerance.
+
+Everything is read or computed from the run directory. An unavailable value is None, and the report
+says so.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.quorums.analysis import Fbas, minimum_blocking_set, minimum_splitting_set
+from tclearn.consensus.quorums.analysis.deadline import after
+from tclearn.consensus.quorums.analysis.engine import Engine
+from tclearn.crypto.keys.algorithm import ML_DSA
+from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
+from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.notice import OpinionNotice, QualityNotice
+from tclearn.ledger.state import ChainState
+from tclearn.simulation.engine.findings import Status
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.summary import WireBytes
+from tclearn.simulation.runs.walk import ChainStep, walk
+
+STEPS_MAX = 200_000
+"""The step limit of each question about quorum sets, so that results are deterministic."""
+
+
+@dataclass(frozen=True, slots=True)
+class LedgerCounts:
+    """Counts over the reference replica of a run."""
+
+    replica: str
+    """Its name."""
+    block_count: int
+    """Valid blocks, including the genesis."""
+    hospital_count: int
+    """Hospitals that were members at some time."""
+    committed_count: int
+    """Those whose data the genesis commits to."""
+    signatures: Mapping[str, int]
+    """Signatures in the commit certificates, by algorithm."""
+    update_count: int
+    """Updates aggregated in recorded candidates."""
+    alone_count: int
+    """Those that are alone in their candidate; two consecutive models reveal such an update."""
+    proven_count: int
+    """Those whose norm was proven."""
+    attested_count: int
+    """Those that their authors signed."""
+    hidden_count: int
+    """Those that were masked, so that only their sum was revealed."""
+    accepted_count: int
+    """Accepted models."""
+    contributor_count: int
+    """Hospitals with an update in an accepted model."""
+    refusal_count: int
+    """Verdicts against a candidate."""
+    explained_count: int
+    """Those that give a reason."""
+    opinion_count: int
+    """Experts' opinions and reviews of data."""
+    local_scores: Mapping[str, int]
+    """The score of the last accepted model on each hospital's L, in millionths."""
+
+
+@dataclass(frozen=True, slots=True)
+class TrafficTotals:
+    """The bytes sent, and the bytes that an eavesdropper can read."""
+
+    size_bytes: Mapping[str, int]
+    """By stage."""
+    clear_bytes: Mapping[str, int]
+    """By stage."""
+
+    def clear_share(self, *stages: str) -> float | None:
+        """The readable share of some stages' bytes, or of all; None if they have none."""
+        chosen = stages or tuple(self.size_bytes)
+        size = sum(self.size_bytes.get(each, 0) for each in chosen)
+        return sum(self.clear_bytes.get(each, 0) for each in chosen) / size if size else None
+
+
+@dataclass(frozen=True, slots=True)
+class Measured:
+    """The measurements behind the radar and the table of principles."""
+
+    recorded: LedgerCounts | None
+    """None if no replica contains a genesis."""
+    audit: AuditReport
+    """Levels L0 to L3."""
+    traffic: TrafficTotals | None
+    """None if the run wrote no tables."""
+    tolerated_count: int | None
+    """The number of arbitrary hospitals that may be faulty; None if undecided in time."""
+    third_count: int
+    """The most that any protocol tolerates without synchrony: (n - 1) / 3, rounded down."""
+    invariants: Mapping[str, Status]
+    """The status of each invariant; empty if the run did not finish."""
+    busy_us: int | None
+    """Simulated computing time of all hospitals."""
+    encrypts_updates: bool = False
+    """Whether hospitals spent time on the homomorphic encryption of updates."""
+    wire: WireBytes | None = None
+    """The data that an eavesdropper read from encrypted messages; None if not measured."""
+    post_quantum_transport: bool = True
+    """Whether the transport encryption, if any, is post-quantum."""
+
+    @property
+    def held_count(self) -> int:
+        """Invariants that held."""
+        return sum(status is Status.HELD for status in self.invariants.values())
+
+    @property
+    def sound_share(self) -> float | None:
+        """The share of blocks without a finding, over all replicas."""
+        total = self.audit.counters.records
+        broken = {(each.node, each.height, each.file, each.offset) for each in self.audit.findings}
+        return max(0.0, 1 - len(broken) / total) if total else None
+
+
+def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) -> Measured:
+    """Measure a run and audit it up to level L3; `progress` receives the bytes just read.
+
+    Raises:
+        StoreError: A ledger cannot be read.
+    """
+    traffic, busy_us = _traffic(run)
+    hospitals, protection = run.scenario.hospitals, run.scenario.protection
+    return Measured(
+        recorded=_recorded(run),
+        audit=audit_run(run.path, AuditOptions(Level.L3), progress),
+        traffic=traffic,
+        tolerated_count=tolerated_count(run.scenario),
+        third_count=(len(hospitals) - 1) // 3,
+        invariants=_invariants(run),
+        busy_us=busy_us,
+        encrypts_updates=traffic is not None and "encrypt" in set(run.stages["stage"]),
+        wire=run.facts.wire,
+        post_quantum_transport=protection is None or protection.transport != "classical",
+    )
+
+
+def is_post_quantum(algorithm: str) -> bool:
+    """Whether signatures of an algorithm are post-quantum (those of FIPS 204 are)."""
+    return algorithm in ML_DSA
+
+
+def tolerated_count(scenario: Scenario) -> int | None:
+    """The most faulty hospitals that can neither halt nor split the others.
+
+    This is the size of a smallest blocking or splitting set, whichever is less, minus one.
+    """
+    fbas = Fbas(declared_quorum_sets(scenario.protocol, scenario.founders))
+    sizes = []
+    for minimum in (minimum_blocking_set, minimum_splitting_set):
+        found = minimum(fbas, after(STEPS_MAX), Engine.PYTHON)
+        if not found.proved:
+            return None
+        if found.members is not None:
+            sizes.append(len(found.members))
+    return max(0, min(sizes, default=len(scenario.hospitals)) - 1)
+
+
+def _traffic(run: RunResult) -> tuple[TrafficTotals | None, int | None]:
+    try:
+        stages = run.stages
+    except ReportError:
+        return None, None
+    sent = stages[stages["kind"] == "sending"].groupby("stage")[["size_bytes", "clear_bytes"]].sum()
+    size, clear = ({str(k): int(v) for k, v in sent[name].items()} for name in sent)
+    return TrafficTotals(size, clear), int(stages["busy_us"].sum())
+
+
+def _invariants(run: RunResult) -> Mapping[str, Status]:
+    known = set(Status)
+    return {
+        name: Status(each.verdict)
+        for name, each in run.facts.verdicts.items()
+        if each.verdict in known
+    }
+
+
+def _recorded(run: RunResult) -> LedgerCounts | None:
+    """Count over the valid prefix of the reference replica."""
+    directory = reference_of(run.path).directory
+    count = _Count()
+    for step in walk(directory):
+        if isinstance(step, ChainStep):
+            count.add(step.block, step.after)
+    return count.result(directory.name)
+
+
+class _Count:
+    """Counts along a replica."""
+
+    def __init__(self) -> None:
+        self._state: ChainState | None = None
+        self._counts: Counter[str] = Counter()
+        self._signatures: Counter[str] = Counter()
+        self._contributors: set[str] = set()
+        self._local_scores: dict[str, int] = {}
+        self._attesting: frozenset[str] = frozenset()
+
+    def add(self, block: Block, state: ChainState) -> None:
+        """Count the block that led to a state of the chain."""
+        self._state = state
+        self._counts["blocks"] += 1
+        self._count_signatures(block, state)
+        body, seal = block.core.body, block.seal
+        refused = [each for each in seal.verdicts if not each.accept]
+        self._counts["refusals"] += len(refused)
+        self._counts["explained"] += sum(bool(each.reason) for each in refused)
+        self._counts["opinions"] += isinstance(body, OpinionNotice | QualityNotice)
+        attesting = frozenset(str(each.node) for each in seal.attestations)
+        if isinstance(body, CollectionCandidate):
+            self._attesting = attesting  # masked updates, whose sum gives the next model
+        if not isinstance(body, ModelCandidate):
+            return
+        if body.collection is not None:
+            attesting = self._attesting
+            self._counts["hidden"] += len(body.updates)
+        authors = {each.author for each in body.updates}
+        self._counts["updates"] += len(body.updates)
+        self._counts["alone"] += len(body.updates) == 1
+        self._counts["proven"] += sum(each.proof is not None for each in body.updates)
+        self._counts["attested"] += len(authors & attesting)
+        if block.core.type is RecordType.ACCEPTED:
+            self._counts["accepted"] += 1
+            self._contributors |= authors
+            scores = ((each.node, dict(each.scores).get("local")) for each in seal.verdicts)
+            self._local_scores = {node: score for node, score in scores if score is not None}
+
+    def _count_signatures(self, block: Block, state: ChainState) -> None:
+        # A hospital that joins in this block signs with the key that it has afterwards.
+        keys = {**state.members.nodes, **state.trust_at(block.core.slot).nodes}
+        witnesses = state.genesis.witnesses
+        seal = block.seal
+        proposer = None if seal.proposal is None else block.core.proposer
+        signers = [each.node for each in (*seal.attestations, *seal.possessions)]
+        signers += [each.node for each in seal.verdicts]
+        signers += [each.node for each in seal.votes]
+        for node in (proposer, *signers):
+            key = None if node is None else keys.get(node)
+            if key is not None:
+                self._signatures[key.algorithm.value] += 1
+        for each in seal.witness_possessions:
+            if each.node in witnesses:
+                self._signatures[witnesses[each.node].algorithm.value] += 1
+
+    def result(self, replica: str) -> LedgerCounts | None:
+        """The counts; None if there was no genesis."""
+        if self._state is None:
+            return None
+        members = {node for each in self._state.memberships for node in each.nodes}
+        committed = {each.node for each in self._state.genesis.data.hospitals}
+        return LedgerCounts(
+            replica,
+            self._counts["blocks"],
+            len(members),
+            len(members & committed),
+            dict(self._signatures),
+            self._counts["updates"],
+            self._counts["alone"],
+            self._counts["proven"],
+            self._counts["attested"],
+            self._counts["hidden"],
+            self._counts["accepted"],
+            len(self._contributors),
+            self._counts["refusals"],
+            self._counts["explained"],
+            self._counts["opinions"],
+            self._local_scores,
+        )

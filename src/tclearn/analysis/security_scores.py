@@ -1,0 +1,196 @@
+"""Six measures of a run's security, each from 0 to 1, each computed from measurements.
+
+The names are those of the radar chart in the article on ZKFL-PQ (docs/norm-proof.md), whose values
+were typed in by hand. Here each value has a formula and its inputs, and is None if an input was not
+measured. A value describes this run; it proves no security.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from tclearn.formatting.humanize import percent_of_one
+
+from .run_measurements import Measured, is_post_quantum
+
+Number = int | float | str
+
+
+@dataclass(frozen=True, slots=True)
+class Dimension:
+    """One measure."""
+
+    name: str
+    """Its name."""
+    value: float | None
+    """0 to 1; None if it was not measured."""
+    formula: str
+    """The formula that computes the value from the inputs."""
+    inputs: tuple[tuple[str, Number], ...]
+    """The measured values, named as in the formula."""
+    sentence: str
+    """Its meaning for this run."""
+
+
+def dimensions(measured: Measured) -> tuple[Dimension, ...]:
+    """The measures of a run, in the order of the article."""
+    return tuple(each(measured) for each in _DIMENSIONS)
+
+
+def _quantum_resistance(measured: Measured) -> Dimension:
+    name, formula = "quantum resistance", "post-quantum signatures / signatures"
+    recorded = measured.recorded
+    total = 0 if recorded is None else sum(recorded.signatures.values())
+    if recorded is None or not total:
+        return _unmeasured(name, formula, "no replica contains a signature")
+    sound = sum(count for each, count in recorded.signatures.items() if is_post_quantum(each))
+    algorithms = ", ".join(sorted(recorded.signatures))
+    sentence = (
+        f"of {total} signatures in the replica of {recorded.replica} ({algorithms}), {sound} are "
+        "post-quantum"
+    )
+    inputs = (("post-quantum signatures", sound), ("signatures", total))
+    return Dimension(name, sound / total, formula, inputs, sentence)
+
+
+def _byzantine_tolerance(measured: Measured) -> Dimension:
+    name = "Byzantine tolerance"
+    formula = "min(1, tolerated / third) * invariants held / invariants"
+    tolerated, third, total = (
+        measured.tolerated_count,
+        measured.third_count,
+        len(measured.invariants),
+    )
+    if tolerated is None:
+        return _unmeasured(
+            name, formula, "the fault tolerance was not computed within the time limit"
+        )
+    if not total:
+        return _unmeasured(name, formula, "the run reports no invariants")
+    ratio = min(1.0, tolerated / third) if third else 0.0
+    broken = sorted(each for each, status in measured.invariants.items() if status != "held")
+    outcome = f"{', '.join(broken)} did not hold" if broken else "all invariants held"
+    sentence = (
+        f"any {tolerated} hospitals may be Byzantine, where the one-third bound allows {third}; "
+        f"in this run {outcome}"
+    )
+    inputs = (
+        ("tolerated", tolerated),
+        ("third", third),
+        ("invariants held", measured.held_count),
+        ("invariants", total),
+    )
+    return Dimension(name, ratio * measured.held_count / total, formula, inputs, sentence)
+
+
+def _gradient_privacy(measured: Measured) -> Dimension:
+    name, formula = "gradient privacy", "1 - updates that an eavesdropper reads / updates"
+    recorded, traffic = measured.recorded, measured.traffic
+    if recorded is None or traffic is None:
+        return _unmeasured(name, formula, "the run has no tables of its traffic")
+    if not recorded.update_count:
+        return _unmeasured(name, formula, "no update was recorded")
+    together = recorded.update_count - recorded.alone_count
+    wire = measured.wire
+    models, updates = (
+        (traffic.clear_share(stage) or 0.0) if wire is None else wire.readable / max(1, wire.sent)
+        for stage in ("model", "update")
+    )
+    hidden = measured.encrypts_updates or recorded.hidden_count == recorded.update_count
+    by_model, by_update = recorded.alone_count * models, 0.0 if hidden else together * updates
+    seen = by_model + by_update
+    ways = []
+    if by_model:
+        ways.append(f"{recorded.alone_count} as the difference of two consecutive models")
+    if by_update:
+        ways.append(f"{together} on the way to the leader")
+    how = f"in plaintext: {' and '.join(ways)}" if ways else "hidden" if hidden else "sealed"
+    if measured.encrypts_updates:
+        how += " from outsiders, but a malicious member can decrypt them"
+    sentence = (
+        f"{recorded.update_count} updates were sent {how}; `tclearn sees --patients` shows what "
+        "members read, and what gradient inversion recovers"
+    )
+    inputs = (
+        ("updates", recorded.update_count),
+        ("updates that an eavesdropper reads", round(seen, 6)),
+    )
+    return Dimension(name, 1 - seen / recorded.update_count, formula, inputs, sentence)
+
+
+def _channel_confidentiality(measured: Measured) -> Dimension:
+    sentence = "{clear} of {size} bytes can be read by an eavesdropper{why}"
+    return _of_bytes(measured, "channel confidentiality", "readable bytes", sentence)
+
+
+def _verifiability(measured: Measured) -> Dimension:
+    name = "verifiability"
+    formula = "(sound records / records + proven updates / updates) / 2"
+    recorded, sound = measured.recorded, measured.sound_share
+    if recorded is None or sound is None:
+        return _unmeasured(name, formula, "no replica can be read")
+    records, checked = measured.audit.counters.records, measured.audit.counters.proofs
+    proven_count = min(recorded.proven_count, checked)
+    proven = proven_count / recorded.update_count if recorded.update_count else 0.0
+    sentence = (
+        "an audit of the files verifies the chain, signatures and certificates of "
+        f"{percent_of_one(sound, 0)} of {records} blocks, and the norm proofs of "
+        f"{proven_count} of {recorded.update_count} updates"
+    )
+    inputs = (
+        ("records", records),
+        ("sound records", round(sound * records)),
+        ("updates", recorded.update_count),
+        ("proven updates", proven_count),
+        ("verdict of the audit", measured.audit.judgement.value),
+    )
+    return Dimension(name, (sound + proven) / 2, formula, inputs, sentence)
+
+
+def _long_term_security(measured: Measured) -> Dimension:
+    sentence = (
+        "an attacker with recorded traffic and a quantum computer reads {clear} of {size} "
+        "bytes{why}"
+    )
+    read = "bytes that a recorder reads"
+    return _of_bytes(measured, "long-term security", read, sentence, later=True)
+
+
+_DIMENSIONS: tuple[Callable[[Measured], Dimension], ...] = (
+    _quantum_resistance,
+    _byzantine_tolerance,
+    _gradient_privacy,
+    _channel_confidentiality,
+    _verifiability,
+    _long_term_security,
+)
+
+
+def _of_bytes(
+    measured: Measured, name: str, read: str, sentence: str, *, later: bool = False
+) -> Dimension:
+    """One minus the share of readable bytes.
+
+    Args:
+        name: The name of the dimension.
+        read: The name of the readable bytes in the formula.
+        sentence: A template with the fields ``clear``, ``size`` and ``why``.
+        later: Whether the eavesdropper has a quantum computer.
+    """
+    formula = f"1 - {read} / bytes sent"
+    traffic = measured.traffic
+    if traffic is None or traffic.clear_share() is None:
+        return _unmeasured(name, formula, "the run has no tables of its traffic")
+    size, clear = sum(traffic.size_bytes.values()), sum(traffic.clear_bytes.values())
+    why = ": no message is encrypted" if clear == size else ""
+    if (wire := measured.wire) is not None and wire.sent:
+        size, clear = wire.sent, wire.readable_later if later else wire.readable
+        why = f" (tried on every message{' with the X25519 private keys' if later else ''})"
+    elif clear < size:
+        clear = size if later and not measured.post_quantum_transport else clear
+        why = " (this follows from `protection.transport`; the run did not measure it)"
+    said = sentence.format(clear=f"{clear:,}", size=f"{size:,}", why=why)
+    return Dimension(name, 1 - clear / size, formula, (("bytes sent", size), (read, clear)), said)
+
+
+def _unmeasured(name: str, formula: str, why: str) -> Dimension:
+    return Dimension(name, None, formula, (), f"not measured: {why}")

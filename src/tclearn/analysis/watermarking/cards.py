@@ -1,0 +1,142 @@
+"""Exported models with a signed provenance card, which is verified when they are read.
+
+The recorded model is never changed, because training continues from it. A member's copy differs
+from it by that member's fingerprint (`fl.watermarking.fingerprint`).
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+from tclearn.crypto.digest import sha256
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PrivateKey
+from tclearn.crypto.tensors import tensor_digest
+from tclearn.fl.errors import WeightsError
+from tclearn.fl.model import ModelSpec, Weights, spec_of, to_bytes
+from tclearn.fl.weight_import import foreign_weights
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
+from tclearn.ledger.storage.durability import read_regular
+from tclearn.simulation.runs.models import RecordedModel, voting_keys
+
+from .errors import CardError, MarkError
+from .statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement
+
+CARD_KIND: Final = "urn:tclearn:model-card:v1"
+CARD_SUFFIX: Final = ".card.json"
+"""The suffix of the card, which is stored next to its model."""
+
+
+@dataclass(frozen=True, slots=True)
+class SuspectModel:
+    """A model read from a file."""
+
+    spec: ModelSpec
+    """Its architecture."""
+    weights: Weights
+    """Its parameters."""
+
+
+@dataclass(frozen=True, slots=True)
+class Card:
+    """The content of a model card."""
+
+    signer: NodeId
+    """The member that exported the model."""
+    height: int
+    """The height at which the model was accepted."""
+    member: str | None
+    """The recipient of the copy; None if it has no fingerprint."""
+
+
+def card(
+    files: Mapping[str, bytes],
+    source: RecordedModel,
+    member: NodeId | None,
+    node: NodeId,
+    key: PrivateKey,
+    preprocessing: Mapping[str, Any] | None,
+) -> bytes:
+    """Return the card of an exported model, signed with the voting key of `node`.
+
+    Args:
+        files: The exported files by name: the weights first, then the same model in other formats.
+        member: The recipient of the copy; None for the recorded model itself.
+        preprocessing: The result of `fl.pipeline.preprocessing`; None if unknown.
+    """
+    weights = next(iter(files.values()))
+    said = {
+        "chain": source.chain.chain_id.hex(),
+        "height": source.height,
+        "recorded": source.chain.model.tensors.hex(),
+        "tensors": tensor_digest(weights).hex(),
+        "member": member,
+        "preprocessing": preprocessing,
+    }
+    digests = {name: sha256(file).hex() for name, file in files.items()}
+    return sign_statement(CARD_KIND, digests, said, node, key)
+
+
+def load(path: Path) -> SuspectModel:
+    """Read a model in any form that `fl.weight_import` knows, without checking its origin.
+
+    Raises:
+        MarkError: It cannot be read, or contains no model.
+    """
+    try:
+        weights = foreign_weights(_read(path))
+        return SuspectModel(spec_of(to_bytes(weights)), weights)
+    except WeightsError as error:
+        raise MarkError(f"{path} contains no model: {error}") from None
+
+
+def _read(path: Path) -> bytes:
+    try:
+        return read_regular(path, BLOB_SIZE_MAX)
+    except OSError as error:
+        raise MarkError(f"cannot read {path}: {error.strerror}") from None
+
+
+def verified_card(path: Path, chain: ChainState) -> Card:
+    """Return the card of a model, if a member signed it and its digest matches the file.
+
+    Args:
+        path: The model; its card is stored next to it.
+        chain: Any state of the chain that accepted the model.
+
+    Raises:
+        CardError: The card is forged, or belongs to another file or another chain.
+        MarkError: A file cannot be read.
+    """
+    place, file = card_of(path), _read(path)
+    if path.suffix == ".onnx" and not place.exists():  # one card covers both files of an export
+        place = card_of(path.with_suffix(".safetensors"))
+    try:
+        data = read_regular(place, STATEMENT_SIZE_MAX)
+    except OSError as error:
+        raise MarkError(
+            f"cannot read {place}, the card of the model: {error.strerror}; tclearn export-model "
+            "writes both"
+        ) from None
+    try:
+        signer, subject, said = verify_statement(data, CARD_KIND, voting_keys(chain))
+    except MarkError as error:
+        raise CardError(f"{place}: {error}") from None
+    if said.get("chain") != chain.chain_id.hex():
+        raise CardError(f"{place} belongs to a model of another run")
+    digest = sha256(file).hex()
+    if digest not in subject.values():
+        raise CardError(
+            f"{path} was changed: expected SHA-256 {', '.join(subject.values())}, found {digest}"
+        )
+    height, member = said.get("height"), said.get("member")
+    if type(height) is not int or not isinstance(member, str | None):
+        raise CardError(f"{place} does not identify its model")
+    return Card(signer, height, member)
+
+
+def card_of(model: Path) -> Path:
+    """The path of a model's card."""
+    return model.with_name(model.name + CARD_SUFFIX)

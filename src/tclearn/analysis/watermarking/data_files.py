@@ -1,0 +1,228 @@
+"""Data files for watermarks and seals: images in an `.npz` file, or the cells of a table."""
+
+import io
+import math
+import re
+from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
+from functools import cache, partial
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.fl.data.arrays import read_arrays
+from tclearn.fl.data.column_warnings import missing_codes
+from tclearn.fl.data.sources import read_table
+from tclearn.fl.data.spec import TableSpec
+from tclearn.fl.errors import DataError
+from tclearn.fl.readers.measurements import typed_numbers, unclear
+from tclearn.fl.readers.numbers import Numbers, numbers_of, sign_shown
+from tclearn.fl.readers.rules import Sign
+from tclearn.fl.readers.suffixes import ARRAYS_SUFFIX, TEXT_SUFFIXES, suffix_of
+from tclearn.fl.readers.table import Table, is_text
+from tclearn.fl.text import csv_text, formed
+from tclearn.fl.watermarking.images import Images, mark_images
+from tclearn.fl.watermarking.learnable import mark_learnably
+from tclearn.fl.watermarking.tables import mark_table
+
+from .errors import MarkError
+
+DIGITS_MAX = 12
+"""The most decimals of a cell; further digits of a float are noise."""
+
+Arrays = dict[str, NDArray[Any]]
+
+_DECIMALS: Final = re.compile(r"([.,])(\d*)$", re.ASCII)
+"""The last separator of a number, and the digits after it."""
+
+
+@dataclass(frozen=True, slots=True)
+class NumericTable:
+    """The numbers of a table."""
+
+    table: Table
+    """The source table."""
+    values: NDArray[np.float64]
+    """float64[n, d]; NaN where a cell holds no number."""
+    digits: NDArray[np.int64]
+    """The most decimals in each column, int64[d]."""
+    signs: tuple[Sign, ...]
+    """The decimal separator of each column."""
+
+
+@dataclass(frozen=True, slots=True)
+class Marked:
+    """A file with the watermark of its recipient."""
+
+    content: bytes
+    changed: Mapping[str, int]
+    """The number of changed cells in each column, or of changed images in each array."""
+
+
+def is_arrays(path: Path) -> bool:
+    """Whether the file's suffix says that it contains arrays rather than a table."""
+    return suffix_of(path) == ARRAYS_SUFFIX
+
+
+def images_in(path: Path, arrays: Arrays) -> dict[str, Images]:
+    """Return the greyscale image arrays of an `.npz` file.
+
+    Raises:
+        MarkError: There are none.
+    """
+    found = {
+        name: values
+        for name, values in arrays.items()
+        if values.dtype == np.uint8 and values.ndim == 3
+    }
+    if not found:
+        raise MarkError(f"{path} contains no greyscale images: expected uint8[n, height, width]")
+    return found
+
+
+def arrays_file(arrays: Arrays) -> bytes:
+    """Return an `.npz` file."""
+    stream = io.BytesIO()
+    np.savez_compressed(stream, allow_pickle=False, **arrays)
+    return stream.getvalue()
+
+
+def read_cells(
+    path: Path, decimal: Sign | None = None, like: NumericTable | None = None
+) -> NumericTable:
+    """Read the numbers of a table with a header.
+
+    Args:
+        decimal: The decimal separator, if the table is ambiguous.
+        like: A table of the same measurements, used to resolve an ambiguous separator.
+
+    Raises:
+        DataError: The file is not a table, or a number is ambiguous.
+        MarkError: It has no rows.
+    """
+    table = read_table(path, TableSpec("", decimal=decimal))
+    if not len(table):
+        raise MarkError(f"{path} has no rows below its header")
+    shown = cache(partial(sign_shown, table))
+    columns = []
+    for name in table.names:
+        known = like and name in like.table.names and like.values[:, like.table.names.index(name)]
+        columns.append(
+            _column(table, name, shown, known if isinstance(known, np.ndarray) else None)
+        )
+    values, digits, signs = zip(*columns, strict=True)
+    return NumericTable(table, np.column_stack(values), np.array(digits), signs)
+
+
+def _column(
+    table: Table,
+    name: str,
+    shown: Callable[[], Sign | None],
+    like: NDArray[np.float64] | None,
+) -> tuple[NDArray[np.float64], int, Sign]:
+    """Return the numbers of a column, their number of decimals, and the decimal separator."""
+    column = table.cells(name)
+    if not is_text(column):
+        return typed_numbers(column), DIGITS_MAX, "."
+    found = numbers_of(column, table.decimal, shown)
+    if found.unclear.any() and like is not None:
+        both: tuple[Sign, Sign] = (".", ",")
+        found = min((numbers_of(column, sign, shown) for sign in both), key=partial(_apart, like))
+    for row in np.flatnonzero(found.unclear)[:1].tolist():
+        raise DataError(
+            f"{table.at(row, name)}: {unclear(column[row].as_py())}; set the decimal separator "
+            "with --decimal"
+        )
+    digits, signs = 0, set[str]()
+    for text, value in zip(column.to_pylist(), found.values.tolist(), strict=True):
+        decimals = _DECIMALS.search(text)
+        # If the separator groups thousands, the value equals that of all digits.
+        if decimals and math.isfinite(value) and abs(value) != int(re.sub(r"\D", "", text)):
+            digits, signs = max(digits, len(decimals[2])), signs | {decimals[1]}
+    return found.values, min(digits, DIGITS_MAX), "," if signs == {","} else "."
+
+
+def _apart(like: NDArray[np.float64], found: Numbers) -> float:
+    """The distance between the medians of two columns."""
+    return abs(float(np.nanmedian(found.values)) - float(np.nanmedian(like)))
+
+
+def marked_file(
+    path: Path,
+    key: bytes,
+    destination: str,
+    kept: Collection[str] = (),
+    decimal: Sign | None = None,
+) -> Marked:
+    """Return a data file watermarked for the recipient `destination`.
+
+    Args:
+        key: The distributor's secret key.
+        kept: Columns of a table to leave unchanged, such as patient ids.
+        decimal: The decimal separator, if the table is ambiguous.
+
+    Raises:
+        DataError: It cannot be read.
+        MarkError: It contains no images, or no cell was changed.
+    """
+    if is_arrays(path):
+        arrays = read_arrays(path)
+        found = images_in(path, arrays)
+        for name, images in found.items():
+            arrays[name] = mark_images(images, key, destination)
+        return Marked(arrays_file(arrays), {name: len(images) for name, images in found.items()})
+    if suffix_of(path) not in TEXT_SUFFIXES:
+        raise MarkError(f"{path}: expected {', '.join(TEXT_SUFFIXES)} or {ARRAYS_SUFFIX}")
+    cells = read_cells(path, decimal)
+    kept = [formed(name) for name in kept]
+    for name in kept:
+        cells.table.check(name, "column")
+    values = cells.values.copy()
+    for column in values.T:  # a shifted 999 would look like a measurement
+        column[np.isin(column, missing_codes(column))] = np.nan
+    return _written(cells, mark_table(values, cells.digits, key, destination), kept)
+
+
+def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
+    """Return an `.npz` file whose watermark is detectable in models trained on it.
+
+    Raises:
+        DataError: It cannot be read.
+        MarkError: It contains no labelled images.
+    """
+    if not is_arrays(path):
+        raise MarkError(f"{path}: a learnable watermark needs images; give an .npz file")
+    arrays = read_arrays(path)
+    found = images_in(path, arrays)
+    for name, images in found.items():
+        labels = arrays.get(name.replace("images", "labels"))
+        if labels is None or labels.size != len(images):
+            raise MarkError(f"{path}: {name} has no labels; a learnable watermark needs them")
+        classes = labels.reshape(-1).astype(np.int64)
+        arrays[name] = mark_learnably(images, classes, key, destination)
+    return Marked(arrays_file(arrays), {name: len(images) for name, images in found.items()})
+
+
+def _written(cells: NumericTable, marked: NDArray[np.float64], kept: Collection[str]) -> Marked:
+    """Write a table with its watermarked numbers; all other cells are unchanged."""
+    table = cells.table
+    changed = (marked != cells.values) & np.isfinite(marked)
+    changed[:, [name in kept for name in table.names]] = False
+    if not changed.any():
+        raise MarkError(f"{table.path}: no cell was changed, so the copy would carry no watermark")
+    columns = []
+    for index, column in enumerate(table.columns):
+        texts = column.to_pylist()
+        for row in np.flatnonzero(changed[:, index]).tolist():
+            text = f"{marked[row, index]:.{cells.digits[index]}f}"
+            texts[row] = text.replace(".", cells.signs[index])
+        columns.append(texts)
+    rows = (table.names, *zip(*columns, strict=True))
+    with table.path.open("rb") as file:  # Excel needs the byte-order mark to recognise Unicode
+        has_bom = file.read(3).startswith((BOM_UTF8, BOM_UTF16_LE, BOM_UTF16_BE))
+    content = csv_text(rows, table.separator).encode("utf-8-sig" if has_bom else "utf-8")
+    counts = zip(table.names, changed.sum(axis=0).tolist(), strict=True)
+    return Marked(content, {name: count for name, count in counts if count})

@@ -1,0 +1,82 @@
+"""Finds the watermarks of data in leaked files and in trained models."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from tclearn.fl.data.arrays import read_arrays
+from tclearn.fl.readers.rules import Sign
+from tclearn.fl.watermarking.images import trace_images
+from tclearn.fl.watermarking.learnable import trace_training
+from tclearn.fl.watermarking.signs import Match
+from tclearn.fl.watermarking.tables import trace_table
+
+from .cards import load
+from .data_files import (
+    images_in,
+    is_arrays,
+    read_cells,
+)
+from .errors import MarkError
+
+PROBES_MAX: Final = 1000
+"""The most images used to probe a model."""
+
+
+def trace_file(
+    file: Path,
+    secret: bytes,
+    destinations: Sequence[str],
+    *,
+    original: Path | None,
+    size: str | None,
+    decimal: Sign | None,
+) -> tuple[Match, ...]:
+    """Compare a table or images with the copy of each recipient."""
+    if not is_arrays(file):
+        return _trace_cells(file, original, secret, destinations, decimal)
+    images = images_in(file, read_arrays(file))
+    if len({each.shape[1:] for each in images.values()}) > 1:
+        raise MarkError(f"{file} contains images of several sizes; give one size at a time")
+    return trace_images(np.concatenate(list(images.values())), secret, destinations, _size(size))
+
+
+def trace_model(
+    model: Path, file: Path, secret: bytes, destinations: Sequence[str]
+) -> tuple[Match, ...]:
+    """Measure how far a model has learned the watermark in each recipient's images."""
+    suspect = load(model)
+    images = np.concatenate(list(images_in(file, read_arrays(file)).values()))[:PROBES_MAX]
+    return trace_training(suspect.spec, suspect.weights, images, secret, destinations)
+
+
+def _trace_cells(
+    file: Path,
+    original: Path | None,
+    secret: bytes,
+    destinations: Sequence[str],
+    decimal: Sign | None,
+) -> tuple[Match, ...]:
+    if original is None:
+        raise MarkError(
+            "tracing a table requires the original without a watermark; give it with --original"
+        )
+    known = read_cells(original, decimal)
+    seen = read_cells(file, like=known)
+    suspect = np.full((len(seen.values), len(known.table.names)), np.nan)
+    for column, name in enumerate(known.table.names):
+        if name in seen.table.names:
+            suspect[:, column] = seen.values[:, seen.table.names.index(name)]
+    return trace_table(known.values, suspect, secret, destinations)
+
+
+def _size(text: str | None) -> tuple[int, int] | None:
+    """Read `HEIGHTxWIDTH`."""
+    if text is None:
+        return None
+    height, _, width = text.partition("x")
+    if not (height.isdecimal() and width.isdecimal() and len(text) < 20):
+        raise MarkError(f"--size {text}: expected a height and a width, such as 28x28")
+    return int(height), int(width)

@@ -1,0 +1,223 @@
+"""Exports the model of a run, embeds watermarks, and detects them."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from tclearn.config.data import divided
+from tclearn.config.rng import stream_seed
+from tclearn.crypto.digest import sha256
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PrivateKey
+from tclearn.fl.model import from_bytes, spec_of, to_bytes
+from tclearn.fl.pipeline import preprocessing
+from tclearn.fl.training.numerics import pin
+from tclearn.fl.watermarking.alignment import aligned
+from tclearn.fl.watermarking.fingerprint import fingerprinted, trace
+from tclearn.fl.watermarking.ownership import MARKING, embed, extract
+from tclearn.fl.watermarking.signs import ALPHA, Match
+from tclearn.osutil.files import check_new, write_new
+from tclearn.simulation.coalition.keys import voting_key
+from tclearn.simulation.runs.models import RecordedModel, recorded_model
+from tclearn.simulation.runs.recorded import unpacked, with_data
+
+from .cards import card, card_of, load, verified_card
+from .errors import MarkError
+from .keys import key_digest, read_key
+from .register import (
+    KEY_FILE,
+    MARKS_FOLDER,
+    Registration,
+    first_claim,
+    register,
+    registrations,
+)
+from .serving import as_onnx, fitted_in
+
+
+@dataclass(frozen=True, slots=True)
+class Export:
+    """A model that was written to a file."""
+
+    height: int
+    """The block that accepted it."""
+    signer: str
+    """The member that signed its card."""
+    sha256: str
+    """The digest of the file."""
+    registration: int | None
+    """The number of its fingerprint in the register, if it has one."""
+    preprocessing: Mapping[str, Any] | None
+    """Columns, classes and scaling; None if the data of the run were not found."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Detection:
+    """The result of looking for the watermark of one key."""
+
+    key: str
+    """The key file."""
+    found: bool
+    bits: int
+    errors: int
+    """Bits that do not match."""
+    p_value: float
+    owner: str | None
+    """The member that first registered the key."""
+    registration: int | None
+    """The number of that registration."""
+
+
+def export_model(
+    run: Path, path: Path, *, member: str | None, height: int | None, onnx: bool
+) -> Export:
+    """Write the recorded model of a run and its signed card; a member's copy is marked."""
+    scenario, source = unpacked(run), recorded_model(run, height)
+    check_new(path)
+    if onnx and path.suffix == ".onnx":
+        raise MarkError(f"--out names the weights; {path.with_suffix('.safetensors')} writes both")
+    node = scenario.hospitals[0]
+    signer = voting_key(scenario, node)
+    file, entry = source.file, None
+    copy_for = None if member is None else _member(member, source)
+    if copy_for is not None:
+        secret = read_key(run / MARKS_FOLDER / KEY_FILE, make=True)
+        file = to_bytes(fingerprinted(from_bytes(spec_of(file), file), secret, copy_for))
+        entry = Registration(
+            0, "copy", copy_for, key_digest(secret), source.height, sha256(file).hex()
+        )
+    files = {path: file}
+    fitted = fitted_in(scenario, run)
+    if onnx:
+        files[path.with_suffix(".onnx")] = as_onnx(scenario, run, file, fitted)
+    described = preprocessing(fitted) if fitted else None
+    _write(files, source, copy_for, node, signer, described)
+    if entry is not None:
+        entry = register(run, source, entry, node, signer)
+    return Export(
+        height=source.height,
+        signer=node,
+        sha256=sha256(file).hex(),
+        registration=None if entry is None else entry.number,
+        preprocessing=described,
+    )
+
+
+def embed_mark(
+    model: Path, path: Path, *, run: Path, owner: str, key: Path, bits: int
+) -> Registration:
+    """Train an owner's watermark into a model, and register it."""
+    check_new(path)
+    scenario, source = unpacked(run), recorded_model(run)
+    node = _member(owner, source)
+    verified_card(model, source.chain)
+    found = load(model)
+    secret = read_key(key, make=True)
+    pin()
+    there = with_data(scenario, run, None)
+    if there is None:
+        raise MarkError(f"the data of {run} were not found, and watermarking needs them")
+    cohort = divided(there, stream_seed(scenario.seed, "cohort"))
+    samples = cohort.shares[scenario.hospitals.index(owner)].train
+    file = to_bytes(embed(found.spec, found.weights, samples, MARKING, secret, bits))
+    signer = voting_key(scenario, node)
+    fitted = fitted_in(scenario, run)
+    _write({path: file}, source, None, node, signer, preprocessing(fitted) if fitted else None)
+    return register(
+        run,
+        source,
+        Registration(0, "owner", node, key_digest(secret), source.height, sha256(file).hex()),
+        node,
+        signer,
+    )
+
+
+def find_marks(
+    model: Path,
+    keys: Sequence[Path],
+    *,
+    bits: int,
+    run: Path | None,
+    original: Path | None,
+) -> tuple[list[Detection], Registration | None]:
+    """Look for the watermark of each key; also return the earliest registered claim."""
+    found_model = load(model)
+    weights = found_model.weights
+    if original is not None:
+        marked = load(original)
+        if marked.spec != found_model.spec:
+            raise MarkError(f"{model} and {original} have different architectures")
+        weights = aligned(marked.weights, weights)
+    known = () if run is None else registrations(run, recorded_model(run))
+    rows: list[Detection] = []
+    claims: list[Registration] = []
+    for path in keys:
+        secret = read_key(path)
+        mark = extract(weights, secret, bits)
+        registered = [each for each in known if each.key == key_digest(secret)]
+        first = first_claim([each for each in registered if each.role == "owner"])
+        found = mark.p_value < ALPHA
+        if found and first is not None:
+            claims.append(first)
+        rows.append(
+            Detection(
+                key=str(path),
+                found=found,
+                bits=mark.bit_count,
+                errors=mark.errors,
+                p_value=mark.p_value,
+                owner=None if first is None else first.name,
+                registration=None if first is None else first.number,
+            )
+        )
+    return rows, first_claim(claims)
+
+
+def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
+    """Compare a model with every copy exported from a run, by the height of the original."""
+    suspect, latest = load(model), recorded_model(run)
+    copies = [each for each in registrations(run, latest) if each.role == "copy"]
+    if not copies:
+        raise MarkError(
+            f"no copy has been exported from {run}; use tclearn export-model RUN --for MEMBER"
+        )
+    secret = read_key(run / MARKS_FOLDER / KEY_FILE)
+    if any(each.key != key_digest(secret) for each in copies):
+        raise MarkError(f"{run / MARKS_FOLDER / KEY_FILE} is not the key of the copies")
+    given = sorted({(each.height, each.name) for each in copies})
+    found: dict[int, tuple[Match, ...]] = {}
+    for height in sorted({height for height, _ in given}):
+        file = recorded_model(run, height).file
+        if spec_of(file) != suspect.spec:
+            raise MarkError(f"{model} and the models of {run} have different architectures")
+        original = from_bytes(suspect.spec, file)
+        members = [name for at, name in given if at == height]
+        likeness = aligned(original, suspect.weights)
+        found[height] = trace(original, likeness, secret, members, len(given))
+    return found
+
+
+def _write(
+    files: Mapping[Path, bytes],
+    source: RecordedModel,
+    member: NodeId | None,
+    node: NodeId,
+    key: PrivateKey,
+    described: Mapping[str, Any] | None,
+) -> None:
+    """Write a model, the weights first, and its card."""
+    named = {path.name: file for path, file in files.items()}
+    said = card(named, source, member, node, key, described)
+    write_new({**files, card_of(next(iter(files))): said})
+
+
+def _member(name: str, source: RecordedModel) -> NodeId:
+    """Return a member by name.
+
+    Raises:
+        MarkError: No member has that name.
+    """
+    if name not in source.keys:
+        raise MarkError(f"{name} is not a member; members are {', '.join(sorted(source.keys))}")
+    return NodeId(name)

@@ -1,0 +1,57 @@
+"""Prepares the model of a run for use without this program."""
+
+from pathlib import Path
+
+from tclearn.config.data import divided, fitted_by
+from tclearn.config.models import CnnModel, ModuleModel
+from tclearn.config.plugins import own
+from tclearn.config.rng import stream_seed
+from tclearn.config.scenario import Scenario
+from tclearn.fl.data import Fitted
+from tclearn.fl.errors import SpecError
+from tclearn.fl.model import ModelSpec, as_module, from_bytes, spec_of
+from tclearn.fl.onnx import to_onnx
+from tclearn.fl.pipeline import Prepared
+from tclearn.fl.training.numerics import pin
+from tclearn.simulation.coalition.learning.architecture import architecture
+from tclearn.simulation.runs.recorded import with_data
+
+from .errors import MarkError
+
+
+def fitted_in(scenario: Scenario, run: Path) -> Fitted | None:
+    """Return the preprocessing of a run; None if its data were not found."""
+    there = with_data(scenario, run, None)
+    return None if there is None else fitted_by(there, stream_seed(scenario.seed, "cohort"))
+
+
+def as_onnx(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) -> bytes:
+    """Return a model of a run as ONNX, beginning with its preprocessing if that is known.
+
+    Raises:
+        MarkError: The libraries are not installed, or ONNX cannot express the model.
+        MisfitError: The model is user code, and running it was not allowed.
+    """
+    pin()
+    spec = _spec(scenario, run, file)
+    module = as_module(spec, from_bytes(spec, file))
+    try:
+        if fitted is None:
+            return to_onnx(module, spec.input_count, {"input": "preprocessed"})
+        whole = Prepared(fitted, module)
+        return to_onnx(whole, len(whole.columns), {"input": "measured", **whole.preprocessing})
+    except SpecError as error:
+        if isinstance(section := scenario.model, ModuleModel) and error.__cause__:
+            code = own(f"{section.file}:{section.name}", repeatable=False)
+            raise MarkError(f"{code.place_of(error.__cause__)}: {error}") from None
+        raise MarkError(str(error)) from None
+
+
+def _spec(scenario: Scenario, run: Path, file: bytes) -> ModelSpec:
+    """The architecture; that of a module depends on the shape of the data."""
+    if not isinstance(scenario.model, CnnModel | ModuleModel):
+        return spec_of(file)
+    there = with_data(scenario, run, None)
+    if there is None:
+        raise MarkError(f"the data of {run} were not found, and the model depends on their format")
+    return architecture(scenario.model, divided(there, stream_seed(scenario.seed, "cohort")))

@@ -1,0 +1,92 @@
+"""Audits, comparisons and analyses of quorums that print themselves."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import fields
+from pathlib import Path
+from typing import Any, TypeVar
+
+from tclearn.analysis.quorums.inputs import attribute_named, deadlines, graph_of, time_limit_us
+from tclearn.analysis.quorums.report import QuorumAnalysis, analyse
+from tclearn.analysis.quorums.scenario import scenario_trust
+from tclearn.analysis.replay.comparison import Comparison
+from tclearn.analysis.security_comparison import compare_with_security
+from tclearn.config.load import scenario_from
+from tclearn.config.source import Source, given_document, is_named
+from tclearn.formatting.markup import Displayable
+from tclearn.formatting.parts import Facts, Part, bold
+from tclearn.ledger.audit import AuditReport, audit_run
+from tclearn.reports.console.compare import comparison_output
+from tclearn.reports.console.quorums import analysis_output
+from tclearn.simulation.runs.results import RunResult, load_run
+
+FINDINGS_MAX = 10
+"""The most findings of an audit that are printed; the report has all."""
+
+_Kind = TypeVar("_Kind")
+
+
+class PrintedAudit(Displayable, AuditReport):
+    """An audit."""
+
+    def parts(self) -> Iterable[Part]:
+        """The judgement, the findings, and what was not ruled out."""
+        rows = [
+            (
+                "replicas",
+                ", ".join(f"{each.node} to height {each.height}" for each in self.replicas),
+            )
+        ]
+        rows += [("finding", str(each)) for each in self.findings[:FINDINGS_MAX]]
+        if len(self.findings) > FINDINGS_MAX:
+            rows.append(("", f"and {len(self.findings) - FINDINGS_MAX} more findings"))
+        rows += [("not ruled out", each) for each in self.not_ruled_out]
+        return [bold(f"Audit, level {self.level.name}: {self.judgement.value}"), Facts(rows)]
+
+
+class PrintedComparison(Displayable, Comparison):
+    """Runs side by side."""
+
+    def parts(self) -> Iterable[Part]:
+        """Return what ``tclearn compare`` prints."""
+        return comparison_output(self).parts
+
+
+class PrintedQuorums(Displayable, QuorumAnalysis):
+    """The nodes that can halt or split a network."""
+
+    def parts(self) -> Iterable[Part]:
+        """Return what ``tclearn quorums`` prints."""
+        return analysis_output(self).parts
+
+
+def audited(run: "RunResult | str | Path") -> PrintedAudit:
+    """Audit a run, levels L0 to L3."""
+    return _as(PrintedAudit, audit_run(run.path if isinstance(run, RunResult) else Path(run)))
+
+
+def compared(runs: Sequence["RunResult | str | Path"]) -> PrintedComparison:
+    """Compare runs."""
+    found = [each if isinstance(each, RunResult) else load_run(each) for each in runs]
+    return _as(PrintedComparison, compare_with_security(found))
+
+
+def quorums_of(
+    source: Source,
+    merge_by: str | None,
+    without: Sequence[str],
+    limit: str,
+) -> PrintedQuorums:
+    """Analyse the trust graph of a file or a scenario."""
+    if not is_named(source):
+        graph = scenario_trust(scenario_from(given_document(source)))
+    else:
+        graph = graph_of(str(source))
+    groups = None if merge_by is None else graph.groups(attribute_named(merge_by))
+    return _as(
+        PrintedQuorums, analyse(graph, deadlines(time_limit_us(limit)), graph.find(without), groups)
+    )
+
+
+def _as(kind: type[_Kind], found: Any) -> _Kind:
+    """The same values as another class."""
+    return kind(**{each.name: getattr(found, each.name) for each in fields(found)})

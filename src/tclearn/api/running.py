@@ -1,0 +1,138 @@
+"""Runs and studies as functions, for notebooks and programs."""
+
+import re
+import signal
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
+from pathlib import Path
+from types import MappingProxyType
+from typing import TYPE_CHECKING
+
+from tclearn.config.data import data_warnings
+from tclearn.config.document import Document
+from tclearn.config.fields import NAME_PATTERN
+from tclearn.config.load import scenario_from
+from tclearn.config.python_overrides import Settings, as_typed
+from tclearn.config.source import UNNAMED, Kind, Source, given_document, is_named
+from tclearn.formatting.shell import command_line, shell_word
+from tclearn.osutil.directories import numbered
+from tclearn.osutil.signals import Stop, say, stop_on_signal
+from tclearn.simulation.runs import RUNS_FOLDER
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.running import run
+from tclearn.simulation.runs.summary_text import repeating, without_places
+
+if TYPE_CHECKING:
+    from pandas import DataFrame
+
+    from tclearn.studies.results import StudyResults
+
+
+def run_given(
+    source: Source,
+    out: Path | None,
+    settings: Settings,
+    seed: int | None,
+    data: "DataFrame | None" = None,
+    roles: Mapping[str, str | None] = MappingProxyType({}),
+) -> RunResult:
+    """Run a scenario in a free folder. `tclearn.run` describes the arguments.
+
+    Raises:
+        KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
+    """
+    suffixes = ("",) if data is None else ("", ".csv")
+    document, place = _opened(
+        source, "scenario", lambda name: _free(out or RUNS_FOLDER / name, suffixes)
+    )
+    if out is not None and place != out:
+        say(f"{shell_word(str(out))} already exists; this run is in {shell_word(str(place))}")
+    chosen = as_typed(settings, place)
+    if seed is not None:
+        chosen = (*chosen, f"seed={seed}")
+    if data is not None:
+        from tclearn.simulation.runs.dataframe_input import written
+
+        chosen = (*written(data, Path(f"{place}.csv"), roles), *chosen)
+    scenario = scenario_from(document, chosen)
+    for warning in data_warnings(scenario.data):
+        say(warning)
+    repeat = None
+    if data is None and is_named(source):
+        repeat = command_line(without_places(repeating(str(source), scenario, chosen)))
+    with document.locating():
+        result = run(scenario, place, stopping=_stopping, repeat=repeat)
+    if result.stopped_by is not None:
+        say(f"the partial run is in {shell_word(str(result.path))}")
+        signal.raise_signal(result.stopped_by)
+    return result
+
+
+def study_given(
+    source: Source, out: Path | None, settings: Settings, seed: int | None, workers: int | None
+) -> "StudyResults":
+    """Run a study, given in any form; resume it if `out` is not empty."""
+    from tclearn.studies.plan import plan
+    from tclearn.studies.running import (
+        STUDIES_FOLDER,
+        StudyInterruptedError,
+        run_study,
+        study_command,
+    )
+    from tclearn.studies.source import study_from
+    from tclearn.studies.store import STUDY_FILE
+
+    document, place = _opened(
+        source, "study", lambda name: out or _free(STUDIES_FOLDER / name, ("",))
+    )
+    overrides = as_typed(settings, place)
+    file = study_from(document, overrides if seed is None else (*overrides, f"seed={seed}"))
+    if is_named(source):
+        repeat = study_command(str(source), overrides, seed, workers=workers)
+    else:
+        repeat = study_command(str(place / STUDY_FILE), (), None, workers=workers)
+    planned = plan(file)
+    try:
+        with stop_on_signal("stopping; finished work is saved") as stop:
+            return run_study(
+                planned,
+                place,
+                resume=_is_taken(place),
+                workers=workers,
+                stopped=stop.asked,
+                repeat=repeat,
+            )
+    except StudyInterruptedError:
+        say(f"to resume, call study() again with out={str(place)!r}")
+        signal.raise_signal(stop.signal() or signal.SIGINT)
+        raise
+
+
+def _opened(source: Source, kind: Kind, place_of: Callable[[str], Path]) -> tuple[Document, Path]:
+    """Read a source, and choose the directory for its results by its name."""
+
+    def place(tree: Mapping[str, object]) -> Path:
+        name = str(tree.get(kind))
+        return place_of(name if re.match(NAME_PATTERN, name) else UNNAMED)
+
+    if isinstance(source, Mapping):  # code in it is saved next to the directory
+        return given_document(source, kind, place(source)), place(source)
+    document = given_document(source, kind)
+    return document, place(document.tree)
+
+
+def _stopping() -> AbstractContextManager[Stop]:
+    return stop_on_signal("stopping after the current event")
+
+
+def _free(place: Path, suffixes: Sequence[str]) -> Path:
+    """The first numbered folder that is free, together with the files next to it."""
+    return next(
+        path
+        for path in numbered(place)
+        if not any(_is_taken(Path(f"{path}{suffix}")) for suffix in suffixes)
+    )
+
+
+def _is_taken(path: Path) -> bool:
+    return any(path.iterdir()) if path.is_dir() else path.exists()

@@ -1,0 +1,104 @@
+"""Turns a function that returns an `Output` into a command."""
+
+import inspect
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext
+from functools import wraps
+from typing import Annotated, Any, Final, TypeVar
+
+import typer
+from typer.core import TyperGroup
+
+from tclearn.config.permission import code_allowed
+from tclearn.formatting.parts import Output
+
+from .output import show, stdout_reserved
+
+_Function = TypeVar("_Function", bound=Callable[..., Output])
+
+SENTENCE_MAX: Final = 200
+"""The most characters of a command's summary in the list; long ones take several lines."""
+
+
+class Commands(TyperGroup):
+    """Lists its commands with a whole sentence each; click would cut them off at the margin."""
+
+    def format_commands(self, ctx: Any, formatter: Any) -> None:
+        """Write the list."""
+        with formatter.section("Commands"):
+            formatter.write_dl(
+                [
+                    (name, self.commands[name].get_short_help_str(SENTENCE_MAX))
+                    for name in self.list_commands(ctx)
+                ]
+            )
+
+
+def group(description: str, *examples: str, cls: type[Commands] = Commands) -> typer.Typer:
+    """Return a group of subcommands."""
+    return typer.Typer(
+        help=description,
+        epilog=epilog(*examples),
+        cls=cls,
+        no_args_is_help=True,
+        rich_markup_mode=None,
+    )
+
+
+def command(
+    parent: typer.Typer,
+    *examples: str,
+    name: str | None = None,
+    json: bool = True,
+    runs_code: bool = False,
+) -> Callable[[_Function], _Function]:
+    """Register a function as a command: its parameters are the options, its docstring the help.
+
+    Args:
+        parent: The group of the command.
+        examples: Command lines for the help, without the leading "tclearn".
+        name: By default that of the function.
+        json: Add ``--json``, which prints `Output.data` instead of `Output.parts`.
+        runs_code: Add ``--allow-code``.
+    """
+    flags = []
+    if runs_code:
+        flags.append(_flag("allow_code", "Run the Python files that a scenario or study names."))
+    if json:
+        flags.append(_flag("json", "Print the result as JSON."))
+
+    def register(function: _Function) -> _Function:
+        @wraps(function)
+        def invoke(*, json: bool = False, allow_code: bool = False, **options: Any) -> None:
+            with code_allowed(allow_code), _eof_is_a_bug():
+                with stdout_reserved() if json else nullcontext():
+                    output = function(**options)
+                raise typer.Exit(show(output, as_json=json))
+
+        parameters = [*inspect.signature(function).parameters.values(), *flags]
+        invoke.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]  # PEP 362
+        parent.command(name, epilog=epilog(*examples))(invoke)
+        return function
+
+    return register
+
+
+def epilog(*examples: str) -> str:
+    """Format examples for the help; click does not rewrap a paragraph marked by a backspace."""
+    return "\n".join(["\b", "Examples:", *(f"  tclearn {each}" for each in examples)])
+
+
+@contextmanager
+def _eof_is_a_bug() -> Iterator[None]:
+    """Keep typer from taking an `EOFError` for a closed prompt: its status 1 would be a verdict."""
+    try:
+        yield
+    except EOFError as error:
+        raise RuntimeError(f"unexpected end of a file: {error}") from error
+
+
+def _flag(name: str, description: str) -> inspect.Parameter:
+    option = typer.Option(f"--{name.replace('_', '-')}", help=description)
+    return inspect.Parameter(
+        name, inspect.Parameter.KEYWORD_ONLY, default=False, annotation=Annotated[bool, option]
+    )

@@ -1,0 +1,158 @@
+"""``tclearn audit``, ``anchor`` and ``evidence``."""
+
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from tclearn.formatting.parts import Output
+
+from ..bar import progress_bar
+from ..command import command
+from ..newest import newer_run_note, newest_run
+from ..options import DataOption, GenesisOption
+
+commands = typer.Typer()
+
+
+@command(commands, "audit runs/quickstart --level L5 --anchor kept/anchor.json", runs_code=True)
+def audit(
+    directory: Annotated[
+        Path,
+        typer.Argument(
+            metavar="RUN",
+            help="The directory of a run, or of one replica; by default the newest run in ./runs.",
+            default_factory=newest_run,
+            show_default=False,
+        ),
+    ],
+    level: Annotated[
+        str,
+        typer.Option(
+            help="L0 structure, L1 chain, L2 signatures, L3 models, L4 repeats validation,"
+            " L5 replays the run."
+        ),
+    ] = "L3",
+    anchor: Annotated[Path | None, typer.Option(help="An anchor kept outside the run.")] = None,
+    replica: Annotated[
+        list[Path] | None,
+        typer.Option(help="A replica kept elsewhere, to compare with; repeatable."),
+    ] = None,
+    policy: Annotated[
+        Path | None, typer.Option(help="A witness policy (C2SP tlog-policy) to satisfy.")
+    ] = None,
+    resume_from: Annotated[
+        Path | None,
+        typer.Option(
+            help="The --json report of an earlier audit; its signature checks are trusted."
+        ),
+    ] = None,
+    evidence: Annotated[
+        Path | None,
+        typer.Option(help="Write evidence against faulty hospitals to this folder."),
+    ] = None,
+    report: Annotated[
+        Path | None,
+        typer.Option(help="Write a report (.html or .md), with the evidence beside it."),
+    ] = None,
+    threads: Annotated[
+        int, typer.Option(min=1, max=256, help="Threads that verify signatures.")
+    ] = 1,
+    data: DataOption = None,
+) -> Output:
+    """Check a run's ledgers: chains, signatures, certificates, models.
+
+    Exit status: 0 valid, 1 invalid, 2 usage or I/O, 3 incomplete.
+    """
+    from tclearn.ledger.audit import AuditOptions, Level, audit_run
+    from tclearn.ledger.audit.target import ledger_size, subject_of
+    from tclearn.ledger.errors import LedgerError, StoreError
+    from tclearn.ledger.transparency.anchor import parse_anchor
+    from tclearn.ledger.transparency.policy import parse_policy
+    from tclearn.osutil.files import parsed
+    from tclearn.reports.audit_report import Place, check_report_file, write_report
+    from tclearn.reports.console.audit import audit_output
+    from tclearn.simulation.runs.audit_files import resume_points, write_evidence
+
+    if level.upper() not in Level.__members__:
+        known = ", ".join(Level.__members__)
+        raise LedgerError(f"--level: expected one of {known}, found {level!r}")
+    options = AuditOptions(
+        level=Level[level.upper()],
+        thread_count=threads,
+        copies=tuple(replica or ()),
+        anchor=None if anchor is None else parsed(parse_anchor, anchor),
+        anchor_source=str(anchor),
+        policy=None if policy is None else parsed(parse_policy, policy),
+        resume={} if resume_from is None else resume_points(resume_from),
+    )
+    for path in replica or ():
+        if not path.is_dir():
+            raise StoreError(f"{path} is not the directory of a replica")
+    subject = subject_of(directory)
+    if subject.alone and options.level >= Level.L4:
+        raise StoreError(
+            f"{directory} is a single replica; level {options.level.name} needs the directory of "
+            "the run"
+        )
+    if report is not None:
+        check_report_file(report)
+    with progress_bar() as bar:
+        task = bar.add_task("auditing", total=ledger_size(subject.replicas))
+        result = audit_run(directory, options, partial(bar.advance, task))
+        if options.level >= Level.L4:
+            from tclearn.analysis.replay.levels import with_replay
+
+            result = with_replay(result, directory, options, bar.step, data)
+    if evidence is None and report is not None and result.evidence:
+        evidence = report.with_suffix(".evidence")
+    files = [] if evidence is None else write_evidence(result, evidence)
+    place = Place(subject, directory, evidence)
+    if report is not None:
+        write_report(report, result, place)
+    return replace(audit_output(result, place, files, report), notes=newer_run_note(directory))
+
+
+@command(commands, "anchor runs/quickstart --out kept/quickstart.anchor.json")
+def anchor(
+    directory: Annotated[Path, typer.Argument(metavar="RUN", help="The directory of a run.")],
+    out: Annotated[Path | None, typer.Option(help="The file; by default next to the run.")] = None,
+) -> Output:
+    """Write the signed checkpoints of a run to a file, to be kept outside the run.
+
+    Later, `tclearn audit RUN --anchor FILE` detects any change to the blocks they cover.
+    """
+    from tclearn.osutil.files import beside
+    from tclearn.reports.console.audit import anchor_output
+    from tclearn.simulation.runs.anchoring import ANCHOR_SUFFIX
+    from tclearn.simulation.runs.audit_files import write_anchor
+
+    path = out or beside(directory, ANCHOR_SUFFIX)
+    return anchor_output(write_anchor(directory, path, renew=out is None), path, directory)
+
+
+@command(commands, "evidence FILE --genesis runs/x/ledger/hospital-1/00000000.seg")
+def evidence(
+    file: Annotated[Path, typer.Argument(metavar="FILE", help="An evidence file.")],
+    genesis: GenesisOption,
+) -> Output:
+    """Verify an evidence file, and name the hospitals that it proves faulty.
+
+    Exit status: 0 proven, 1 not proven, 2 usage or I/O.
+    """
+    from tclearn.ledger.errors import Violation
+    from tclearn.ledger.evidence.reading import (
+        read_evidence_file,
+        read_genesis_file,
+        read_trusted_chain,
+    )
+    from tclearn.ledger.evidence.verify import check_evidence
+    from tclearn.reports.console.audit import evidence_output
+
+    trusted, history = read_genesis_file(genesis), read_trusted_chain(genesis).memberships
+    try:
+        return evidence_output(check_evidence(read_evidence_file(file), trusted, history))
+    except Violation as violation:
+        return evidence_output(violation)

@@ -1,0 +1,165 @@
+"""``tclearn list``, ``show``, ``examples``, ``schema`` and ``doctor``."""
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Annotated, Any, Final
+
+import typer
+
+from tclearn import version
+from tclearn.config.library import (
+    SCENARIO_SCHEMA,
+    SCENARIOS,
+    STUDIES,
+    STUDY_SCHEMA,
+    entries,
+    is_shipped,
+)
+from tclearn.formatting.parts import Facts, Output, Part, Table, Text, Verbatim, bold
+
+from ..command import command
+from ..groups import SCENARIO_GROUPS, STUDY_GROUPS, USES
+from ..options import SetOption, complete_scenarios, complete_studies
+
+_PACKAGE: Final = Path(version.__file__).resolve().parent
+EXAMPLES: Final = (_PACKAGE / "examples", _PACKAGE.parent / "examples")
+"""The folder of examples in an installation, and in a checkout."""
+
+commands = typer.Typer()
+
+
+@command(commands, "list", name="list")
+def list_() -> Output:
+    """List the built-in scenarios and studies."""
+    scenarios, studies = (
+        {each.name: each.description for each in entries(library)}
+        for library in (SCENARIOS, STUDIES)
+    )
+    data = {
+        kind: [{"name": name, "description": text} for name, text in descriptions.items()]
+        for kind, descriptions in (("scenarios", scenarios), ("studies", studies))
+    }
+    parts: list[Part] = [Facts(USES), "", _grouped("scenario", scenarios, SCENARIO_GROUPS), ""]
+    return Output([*parts, _grouped("study", studies, STUDY_GROUPS)], data)
+
+
+def _grouped(
+    kind: str, descriptions: Mapping[str, str], groups: Mapping[str, Sequence[str]]
+) -> Table:
+    rows: list[Sequence[Text]] = []
+    for title, names in groups.items():
+        rows += [[bold(title)], *([f"  {name}", descriptions[name]] for name in names)]
+    return Table((kind, "description"), rows)
+
+
+@command(commands, "show quickstart --resolved > mine.yaml")
+def show(
+    scenario: Annotated[
+        str,
+        typer.Argument(
+            metavar="SCENARIO|STUDY",
+            help="A file, or a name from `tclearn list`.",
+            autocompletion=lambda incomplete: sorted(
+                {*complete_scenarios(incomplete), *complete_studies(incomplete)}
+            ),
+        ),
+    ],
+    study: Annotated[
+        bool, typer.Option("--study", help="Prefer the study to a scenario of the same name.")
+    ] = False,
+    resolved: Annotated[
+        bool, typer.Option("--resolved", help="Apply overrides, and write out every default.")
+    ] = False,
+    overrides: SetOption = None,
+) -> Output:
+    """Print a scenario or a study, optionally with all defaults."""
+    libraries = (STUDIES,) if study else (SCENARIOS, STUDIES)
+    shipped = [each / f"{scenario}.yaml" for each in libraries if is_shipped(scenario, each)]
+    notes = [f"{scenario} is also a study: tclearn show {scenario} --study"] if shipped[1:] else []
+    checked = partial(_checked, scenario, overrides or (), study=study)
+    if shipped and not (resolved or overrides):  # needs no check, so pydantic is not loaded
+        return Output([Verbatim(shipped[0].read_text("utf-8"))], lambda: checked()[1], notes=notes)
+    from tclearn.config.yaml_loader import as_yaml
+
+    text, values = checked()
+    return Output(
+        [Verbatim(as_yaml(values) if resolved or overrides else text)], values, notes=notes
+    )
+
+
+def _checked(name: str, overrides: Sequence[str], *, study: bool) -> tuple[str, dict[str, Any]]:
+    """The text of a valid scenario or study, and its values with all defaults."""
+    from tclearn.config import load as scenarios
+    from tclearn.config.source import document_kind, open_document
+
+    document = open_document(name, "study" if study else None)
+    if not study and document_kind(document) != "study":
+        return document.text, scenarios.resolved(scenarios.scenario_from(document, overrides))
+    from tclearn.studies.plan import plan
+    from tclearn.studies.source import resolved, study_from
+
+    return document.text, resolved(plan(study_from(document, overrides)).file)
+
+
+@command(commands, "examples", json=False)
+def examples(
+    folder: Annotated[Path, typer.Argument(metavar="FOLDER", help="The output folder.")] = Path(
+        "examples"
+    ),
+) -> Output:
+    """Write examples of custom protocols, adversaries, rules, attacks and checks."""
+    from tclearn.ledger.errors import StoreError
+    from tclearn.osutil.files import write_new
+
+    source = next((each for each in EXAMPLES if each.is_dir()), None)
+    if source is None:
+        raise StoreError("the examples are missing; install tclearn again")
+    files = {
+        folder / each.name: each.read_bytes()
+        for each in sorted(source.iterdir())
+        if each.suffix in (".py", ".yaml")
+    }
+    new = {
+        path: content
+        for path, content in files.items()
+        if not (path.is_file() and path.read_bytes() == content)
+    }
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise StoreError(f"{folder}: cannot be created: {error.strerror}") from None
+    write_new(new, "FOLDER")
+    return Output(map(str, files))
+
+
+@command(commands, "schema > tclearn.schema.json", json=False)
+def schema(
+    study: Annotated[
+        bool, typer.Option("--study", help="The schema of study files instead.")
+    ] = False,
+) -> Output:
+    """Print the JSON Schema of scenario files or study files, for editors."""
+    return Output([Verbatim((STUDY_SCHEMA if study else SCENARIO_SCHEMA).read_text("utf-8"))])
+
+
+@command(commands, "doctor", "doctor --quick")
+def doctor(
+    quick: Annotated[
+        bool, typer.Option("--quick", help="Read versions only; do not load the libraries.")
+    ] = False,
+) -> Output:
+    """Check the installation, and say how to get missing parts.
+
+    Every library is loaded once, which takes seconds.
+
+    Exit status: 0 ready, 2 something is missing or cannot be loaded.
+    """
+    from ..bar import progress_bar
+    from ..doctor import examine
+
+    if quick:
+        return examine(load=False)
+    with progress_bar() as bar:
+        bar.step("loading every library once")
+        return examine()

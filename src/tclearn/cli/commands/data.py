@@ -1,0 +1,233 @@
+"""``tclearn data``: inspect data, and watermark or sign files that leave a hospital."""
+
+from functools import partial
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from tclearn.fl.text import formed
+from tclearn.formatting.parts import Facts, Output
+
+from ..bar import progress_bar
+from ..command import command, group
+from ..options import DecimalOption, ScenarioArgument, SetOption, complete_scenarios
+
+commands = group(
+    "Inspect data before a run; watermark, trace and sign data files.",
+    "data check clinics.csv",
+    "data split mine.yaml --json",
+)
+
+DataArgument = Annotated[
+    str,
+    typer.Argument(
+        metavar="FILE",
+        help="A table, an .npz file, or a scenario (a file or a name from `tclearn list`).",
+        autocompletion=complete_scenarios,
+    ),
+]
+FileArgument = Annotated[Path, typer.Argument(metavar="FILE", help="A .csv or .npz file.")]
+KeyOption = Annotated[Path, typer.Option(help="The file of a secret key.")]
+SignerOption = Annotated[
+    str, typer.Option(metavar="KEY", help="The public key that `tclearn data seal` printed.")
+]
+
+
+@command(commands, "data check clinics.csv", "data check mine.yaml --json")
+def check(data: DataArgument, overrides: SetOption = None) -> Output:
+    """Summarise each column, by site, and flag suspicious values.
+
+    For a table, also print a starter scenario that trains on it.
+
+    Exit status: 0 usable, 2 not usable.
+    """
+    from tclearn.config.data import check_data
+    from tclearn.config.data_check import check_of_file, check_of_scenario, is_data_file
+    from tclearn.config.load import scenario_from
+    from tclearn.config.source import open_document
+    from tclearn.reports.data_dictionary import as_json, check_parts
+
+    with progress_bar() as bar:
+        bar.step("reading the data")
+        if is_data_file(data):
+            result = check_of_file(data, overrides or ())
+        else:
+            document = open_document(data)
+            loaded = scenario_from(document, overrides or ())
+            result = check_of_scenario(loaded)
+            with document.locating():
+                check_data(loaded, lambda _: result.dataset)
+    return Output(check_parts(result), partial(as_json, result))
+
+
+@command(commands, "data split mine.yaml --set seed=7")
+def split(scenario: ScenarioArgument, overrides: SetOption = None) -> Output:
+    """Split the data as a run would, and summarise each hospital's sets.
+
+    Exit status: 0 split, 2 the data cannot be split.
+    """
+    from tclearn.config.data import read_data
+    from tclearn.config.load import scenario_from
+    from tclearn.config.source import open_document
+    from tclearn.reports.console.split import split_output
+
+    document = open_document(scenario)
+    loaded = scenario_from(document, overrides or ())
+    with document.locating():
+        return split_output(loaded, read_data(loaded.data))
+
+
+@command(commands, "data mark clinic.csv --for university --key data.key --keep patient")
+def mark(
+    file: FileArgument,
+    destination: Annotated[str, typer.Option("--for", metavar="NAME", help="The recipient.")],
+    key: KeyOption,
+    keep: Annotated[
+        list[str] | None,
+        typer.Option(metavar="COLUMN", help="A column to leave unchanged; repeatable."),
+    ] = None,
+    learnable: Annotated[
+        bool,
+        typer.Option(
+            "--learnable",
+            help="For images: make the watermark detectable in models trained on them.",
+        ),
+    ] = False,
+    decimal: DecimalOption = None,
+    out: Annotated[Path | None, typer.Option(help="The file of the copy.")] = None,
+) -> Output:
+    """Write a watermarked copy of a data file that can be traced to its recipient."""
+    from tclearn.analysis.watermarking.data_files import (
+        is_arrays,
+        learnably_marked_file,
+        marked_file,
+    )
+    from tclearn.analysis.watermarking.keys import read_key
+    from tclearn.osutil.files import check_new, write_new
+
+    destination = formed(destination)
+    path = out or file.with_name(f"{file.stem}-{destination.replace('/', '-')}{file.suffix}")
+    check_new(path)
+    secret = read_key(key, make=True)
+    if learnable:
+        marked = learnably_marked_file(file, secret, destination)
+    else:
+        marked = marked_file(file, secret, destination, keep or (), decimal)
+    write_new({path: marked.content})
+    counts = ", ".join(f"{count} of {name}" for name, count in marked.changed.items())
+    lines = [
+        f"{path}: watermarked for {destination}",
+        f"{'images' if is_arrays(file) else 'cells'} changed: {counts}",
+    ]
+    return Output(lines, {"file": str(path), "for": destination, "changed": dict(marked.changed)})
+
+
+@command(
+    commands,
+    "data trace found.csv --key data.key --for university --for company --original clinic.csv",
+)
+def trace(
+    file: FileArgument,
+    key: KeyOption,
+    destinations: Annotated[
+        list[str], typer.Option("--for", metavar="NAME", help="A recipient; repeatable.")
+    ],
+    original: Annotated[
+        Path | None, typer.Option(help="The table without a watermark; not needed for images.")
+    ] = None,
+    size: Annotated[
+        str | None,
+        typer.Option(metavar="HxW", help="The size of the images before cropping."),
+    ] = None,
+    decimal: DecimalOption = None,
+) -> Output:
+    """Identify whose copy leaked data came from, even if several copies were mixed.
+
+    Exit status: 0 a recipient was identified, 1 none, 2 usage or I/O.
+    """
+    from tclearn.analysis.watermarking.data_tracing import trace_file
+    from tclearn.analysis.watermarking.keys import read_key
+    from tclearn.reports.console.marks import data_trace_output
+
+    # Earlier releases derived the mark from the name as typed, so both spellings are tried.
+    destinations = list(dict.fromkeys((*map(formed, destinations), *destinations)))
+    return data_trace_output(
+        trace_file(file, read_key(key), destinations, original=original, size=size, decimal=decimal)
+    )
+
+
+@command(commands, "data seal clinic.csv --key seal.key")
+def seal(
+    file: FileArgument,
+    key: KeyOption,
+    inside: Annotated[
+        bool, typer.Option("--inside", help="Embed the signature in the images, reversibly.")
+    ] = False,
+    out: Annotated[Path | None, typer.Option(help="The file of the seal.")] = None,
+) -> Output:
+    """Sign a data file, so that its users can detect changes."""
+    from tclearn.analysis.watermarking.data_files import arrays_file, images_in
+    from tclearn.analysis.watermarking.keys import read_key
+    from tclearn.crypto.keys.signature import private_key
+    from tclearn.fl.data.arrays import read_arrays
+    from tclearn.fl.watermarking.sealed_files import seal_file, seal_of
+    from tclearn.fl.watermarking.seals import ALGORITHM, seal_inside
+    from tclearn.osutil.files import write_new
+
+    signer = private_key(ALGORITHM, read_key(key, make=True))
+    if inside:
+        path = out or file.with_name(f"{file.stem}-sealed{file.suffix}")
+        arrays = read_arrays(file)
+        images = images_in(file, arrays)
+        arrays |= {name: seal_inside(each, signer) for name, each in images.items()}
+        write_new({path: arrays_file(arrays)})
+    else:
+        path = out or seal_of(file)
+        write_new({path: seal_file(file, signer)})
+    facts = {"seal": str(path), "signer": signer.public_key.raw.hex()}
+    return Output([Facts(list(facts.items()))], facts)
+
+
+@command(commands, "data check-seal clinic.csv --signer 8f3a…")
+def check_seal(
+    file: FileArgument,
+    signer: SignerOption,
+    seal: Annotated[
+        Path | None, typer.Option(help="The seal; by default next to the file.")
+    ] = None,
+) -> Output:
+    """Verify the seal of a data file, and name the rows that were changed.
+
+    Exit status: 0 unchanged, 1 changed, 2 usage or I/O.
+    """
+    from tclearn.fl.watermarking.sealed_files import changes, in_words, public_key, seal_of
+
+    changed = changes(file, seal or seal_of(file), public_key(signer))
+    data = {"sound": not changed, "changed": list(changed)}
+    if changed:
+        return Output([f"{file} has changed since it was sealed: {in_words(changed)}"], data, 1)
+    return Output([f"{file} is unchanged since it was sealed"], data)
+
+
+@command(commands, "data unseal scans-sealed.npz --signer 8f3a…")
+def unseal(
+    file: FileArgument,
+    signer: SignerOption,
+    out: Annotated[Path | None, typer.Option(help="The file of the originals.")] = None,
+) -> Output:
+    """Verify the seal embedded in images, and restore the originals.
+
+    Exit status: 0 written, 2 they were changed or carry no seal.
+    """
+    from tclearn.analysis.watermarking.data_files import arrays_file, images_in
+    from tclearn.fl.data.arrays import read_arrays
+    from tclearn.fl.watermarking.sealed_files import public_key
+    from tclearn.fl.watermarking.seals import unsealed
+    from tclearn.osutil.files import write_new
+
+    path = out or file.with_name(f"{file.stem}-original{file.suffix}")
+    arrays, key = read_arrays(file), public_key(signer)
+    arrays |= {name: unsealed(each, key) for name, each in images_in(file, arrays).items()}
+    write_new({path: arrays_file(arrays)})
+    return Output([f"{path}: the original images"], {"file": str(path)})

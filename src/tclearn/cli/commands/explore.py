@@ -1,0 +1,181 @@
+"""``tclearn explore``."""
+
+from enum import StrEnum
+from functools import partial
+from time import process_time
+from typing import Annotated
+
+import typer
+
+from tclearn.formatting.parts import Output
+from tclearn.osutil.signals import stop_on_signal
+
+from ..bar import progress_bar
+from ..command import command
+from ..options import ScenarioArgument, SetOption
+
+commands = typer.Typer()
+
+
+class SearchName(StrEnum):
+    """The values of ``--search``."""
+
+    GUIDED = "guided"
+    SYSTEMATIC = "systematic"
+    TWINS = "twins"
+
+
+@command(
+    commands,
+    "explore majority-twin",
+    "explore two-thirds-twin --limit 30s",
+    "explore mine.yaml --set hospitals=4 --search guided --limit 5min",
+    "explore mine.yaml --set hospitals=4 --search systematic",
+    "explore majority-twin --case l0/t1/AAABBB/000111",
+    runs_code=True,
+)
+def explore(
+    scenario: ScenarioArgument,
+    search: Annotated[
+        SearchName | None, typer.Option(help="Run this search only; by default guided and twins.")
+    ] = None,
+    limit: Annotated[
+        str | None,
+        typer.Option(
+            metavar="COUNT|TIME",
+            help="Limit on the cases of each search, or on the time ('30 s'). By default 5,000"
+            " guided runs (fewer above four hospitals) and 30,000 twins cases.",
+        ),
+    ] = None,
+    faulty: Annotated[
+        int | None,
+        typer.Option(
+            metavar="N",
+            help="Byzantine hospitals; by default the scenario's twins, or less than a third.",
+        ),
+    ] = None,
+    termination: Annotated[
+        bool, typer.Option("--termination", help="Also report runs without a decision.")
+    ] = False,
+    no_symmetry: Annotated[
+        bool,
+        typer.Option("--no-symmetry", help="Also try cases that differ only in hospital names."),
+    ] = False,
+    case: Annotated[
+        str | None, typer.Option(metavar="ID", help="Run this case only, and print it.")
+    ] = None,
+    views: Annotated[
+        int | None, typer.Option(metavar="N", help="Systematic: views or ballots; by default 3.")
+    ] = None,
+    rounds: Annotated[
+        int | None, typer.Option(metavar="N", help="Twins: successive partitions; by default 2.")
+    ] = None,
+    span: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Twins: rounds per partition; by default one decision."),
+    ] = None,
+    last: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Twins: rounds of the last partition; by default --span."),
+    ] = None,
+    values: Annotated[int, typer.Option(metavar="N", help="Twins: number of values, up to 3.")] = 2,
+    patience: Annotated[
+        int, typer.Option(min=1, max=1000, help="Twins: rounds until the first timeout.")
+    ] = 4,
+    mutations: Annotated[
+        bool, typer.Option("--mutations", help="Twins: also change one field of one message.")
+    ] = False,
+    drop: Annotated[
+        bool,
+        typer.Option("--drop", help="Twins: a partition drops messages instead of delaying them."),
+    ] = False,
+    free: Annotated[
+        bool, typer.Option("--free", help="Twins: every value is justified from the beginning.")
+    ] = False,
+    overrides: SetOption = None,
+) -> Output:
+    """Search one slot of agreement for a counterexample.
+
+    The scenario supplies the protocol, quorum sets and seed. Nothing is trained or stored. An
+    option of one search selects that search.
+
+    Exit status: 0 nothing found in a whole class of cases, or a violation that the scenario
+    expects; 1 a violation; 2 usage; 3 nothing found in a sample.
+    """
+    from tclearn.analysis.exploration.limits import Limit, parse_limit
+    from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
+    from tclearn.analysis.exploration.schedules.systematic import SystematicSearch
+    from tclearn.analysis.exploration.searches import Exploration
+    from tclearn.analysis.exploration.system import faulty_count, system_of
+    from tclearn.analysis.exploration.twins.configurations import Pace
+    from tclearn.analysis.exploration.twins.lockstep import Lockstep
+    from tclearn.analysis.exploration.twins.search import decision_rounds
+    from tclearn.analysis.exploration.twins.space import Bounds, Space
+    from tclearn.config.load import load
+    from tclearn.config.plugins import OwnCodeError
+    from tclearn.reports.console.explore import ExplorationView
+
+    loaded = load(scenario, overrides or ())
+    system, pace = system_of(loaded), Pace(patience, loses=drop, free=free)
+    tuned = (rounds, span, last, values, mutations, pace) != (None, None, None, 2, False, Pace())
+    search = _selected(search, twins=tuned, systematic=views is not None, live=termination)
+    budget = Limit() if limit is None else parse_limit(limit)
+    testbed = prepare_testbed(system, live=termination)
+    view = ExplorationView(
+        scenario=loaded,
+        testbed=testbed,
+        pace=pace,
+        termination=termination,
+        source=scenario,
+        overrides=overrides or (),
+    )
+    if case is not None:
+        return view.case(case)
+    liars, bounds, began = faulty_count(loaded, faulty), None, process_time()
+    with stop_on_signal("stopping; covered so far:") as stop, progress_bar() as bar:
+        done = Exploration(stop.asked, bar.step)
+        try:
+            if search is SearchName.GUIDED:
+                done.search_guided(testbed, liars, budget)
+            elif search is SearchName.SYSTEMATIC:
+                depth = 3 if views is None else views
+                planned = SystematicSearch(testbed, liars, depth, symmetry=not no_symmetry)
+                done.search_systematic(planned, budget)
+            else:
+                lockstep = Lockstep(system, pace)
+                bounds = Bounds(
+                    cuts=2 if rounds is None else rounds,
+                    faulty=liars,
+                    span=decision_rounds(lockstep) if span is None else span,
+                    last=last,
+                    values=values,
+                    mutations=mutations,
+                    symmetry=not no_symmetry,
+                )
+                run = done.search_twins if search else partial(done.search_both, testbed, liars)
+                run(lockstep, Space(system, bounds), budget, live=termination)
+        except OwnCodeError as error:
+            if error.case:
+                error.add_note(f"to reproduce: {view.command(error.case)}")
+            raise
+    return view.search(done, liars, bounds, process_time() - began, stop.signal())
+
+
+def _selected(
+    named: SearchName | None, *, twins: bool, systematic: bool, live: bool
+) -> SearchName | None:
+    """The one search that the options ask for, if any."""
+    from tclearn.analysis.exploration.system import ExplorationError
+
+    asked = {
+        named,
+        SearchName.TWINS if twins else None,
+        SearchName.SYSTEMATIC if systematic else None,
+    }
+    searches = sorted(filter(None, asked))
+    if len(searches) > 1:
+        found = " and ".join(searches)
+        raise ExplorationError(f"expected the options of one search, found those of {found}")
+    if live and SearchName.SYSTEMATIC in searches:
+        raise ExplorationError("--termination: the systematic search checks safety only")
+    return searches[0] if searches else None

@@ -1,0 +1,235 @@
+"""``tclearn ledger``: inspect a replica, export it, prove that a block is in it."""
+
+from dataclasses import asdict
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from tclearn.formatting.parts import Facts, Output, Verbatim, bad
+from tclearn.formatting.shell import shell_word
+
+from ..command import command, group
+from ..options import GenesisOption, RunArgument
+
+commands = group(
+    "Inspect or export a replica of the ledger, and prove that a block is in it.",
+    "ledger log runs/first",
+    "ledger show runs/first 5",
+)
+
+WhenArgument = Annotated[
+    str,
+    typer.Argument(
+        metavar="WHEN", help="A height, '2.5 s', 'round 30', or 'year 3' (the end of that year)."
+    ),
+]
+ReplicaOption = Annotated[
+    str | None, typer.Option(help="The replica; by default the longest that a quorum has signed.")
+]
+
+
+@command(commands, "ledger log runs/quickstart")
+def log(directory: RunArgument, replica: ReplicaOption = None) -> Output:
+    """List the history of a replica, one block per line."""
+    from tclearn.reports.console.ledger import log_output
+    from tclearn.simulation.runs.history import replica_directory
+
+    return log_output(replica_directory(directory, replica))
+
+
+@command(commands, "ledger show runs/quickstart 5")
+def show(
+    directory: RunArgument,
+    height: Annotated[int, typer.Argument(min=0, help="The height of the block.")],
+    replica: ReplicaOption = None,
+) -> Output:
+    """Show one block with its votes and validation results."""
+    from tclearn.reports.console.ledger import block_output
+    from tclearn.simulation.runs.history import entry_at, replica_directory
+
+    return block_output(entry_at(replica_directory(directory, replica), height), directory)
+
+
+@command(commands, "ledger model-at runs/contained 7", "ledger model-at runs/contained '2.5 s'")
+def model_at(
+    directory: RunArgument,
+    when: WhenArgument,
+    replica: ReplicaOption = None,
+) -> Output:
+    """Show the model and the members at a height or time, and any later rollback."""
+    from tclearn.reports.console.ledger import model_output
+    from tclearn.simulation.runs import history
+
+    return model_output(
+        history.model_at(history.replica_directory(directory, replica), when), directory
+    )
+
+
+@command(commands, "ledger members-at runs/members-change 'round 5'")
+def members_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption = None) -> Output:
+    """Show the members at a height or time, with their status and keys."""
+    from tclearn.reports.console.chain_state import members_output
+    from tclearn.simulation.runs.chain_position import state_at
+    from tclearn.simulation.runs.history import replica_directory
+
+    return members_output(state_at(replica_directory(directory, replica), when))
+
+
+@command(commands, "ledger data-at runs/arrivals 'year 3'")
+def data_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption = None) -> Output:
+    """Show the blocks of data that the members and G had at a height or time."""
+    from tclearn.reports.console.chain_state import data_output
+    from tclearn.simulation.runs.chain_position import state_at
+    from tclearn.simulation.runs.history import replica_directory
+
+    return data_output(state_at(replica_directory(directory, replica), when))
+
+
+@command(commands, "ledger recalls runs/backdoor")
+def recalls(directory: RunArgument, replica: ReplicaOption = None) -> Output:
+    """List recalls and other rollbacks: evidence, votes, withdrawn models, members concerned."""
+    from tclearn.reports.console.recalls import recalls_output
+    from tclearn.simulation.runs.history import replica_directory
+    from tclearn.simulation.runs.recalls import rollbacks
+
+    return recalls_output(rollbacks(replica_directory(directory, replica)))
+
+
+@command(commands, "ledger opinions runs/opinions")
+def opinions(directory: RunArgument, replica: ReplicaOption = None) -> Output:
+    """List the models that experts have rated, the best first: median, mean, and score on G."""
+    from tclearn.reports.console.ledger import ratings_output
+    from tclearn.simulation.runs.history import rated_models, replica_directory
+
+    return ratings_output(rated_models(replica_directory(directory, replica)))
+
+
+@command(commands, "ledger export runs/quickstart --csv", json=False)
+def export(
+    directory: RunArgument,
+    replica: ReplicaOption = None,
+    as_csv: Annotated[
+        bool, typer.Option("--csv", help="Write the history as a table instead of JSON lines.")
+    ] = False,
+    out: Annotated[Path | None, typer.Option(help="A new file; by default stdout.")] = None,
+) -> Output:
+    """Export a replica: every block as a line of JSON, or the history as CSV."""
+    from tclearn.osutil.files import new_text
+    from tclearn.reports.console.ledger import csv_lines, json_lines
+    from tclearn.simulation.runs.history import replica_directory
+
+    lines = (csv_lines if as_csv else json_lines)(replica_directory(directory, replica))
+    if out is None:
+        return Output(map(Verbatim, lines))
+    with new_text(out) as stream:
+        stream.writelines(lines)
+    return Output()
+
+
+@command(commands, "ledger diff RUN/ledger/hospital-1 RUN/ledger/hospital-3")
+def diff(
+    first: Annotated[Path, typer.Argument(metavar="A", help="A run, or the folder of a replica.")],
+    second: Annotated[
+        Path, typer.Argument(metavar="B", help="The run or replica to compare with.")
+    ],
+) -> Output:
+    """Show where two replicas diverge; for two runs, compare replicas of the same name.
+
+    Exit status: 0 equal up to the shorter one, 1 they diverge, 2 usage or I/O, 3 incomplete.
+    """
+    from tclearn.analysis.replay.fork_point import common_replicas, parting
+    from tclearn.ledger.audit.target import subject_of
+    from tclearn.ledger.errors import StoreError
+
+    pairs = [parting(*pair) for pair in common_replicas(subject_of(first), subject_of(second))]
+    if not pairs:
+        raise StoreError(
+            f"{first} and {second} have no replica name in common; give the folders of two replicas"
+        )
+    diverge = any(each.height is not None for each in pairs)
+    status = 1 if diverge else 0 if all(each.compared for each in pairs) else 3
+    sentences = list(dict.fromkeys(each.sentence for each in pairs))
+    return Output(sentences, {"replicas": list(map(asdict, pairs))}, status)
+
+
+@command(commands, "ledger prove runs/quickstart 5")
+def prove(
+    directory: RunArgument,
+    height: Annotated[int, typer.Argument(min=0, help="The height of the block.")],
+    replica: ReplicaOption = None,
+    out: Annotated[Path | None, typer.Option(help="The output file.")] = None,
+) -> Output:
+    """Write a block and the proof of its inclusion in a replica's log."""
+    from tclearn.ledger.errors import StoreError
+    from tclearn.ledger.transparency.proofs import format_proof, inclusion, proof_file
+    from tclearn.osutil.files import write_new
+    from tclearn.simulation.runs.history import covering_checkpoint, entry_at, replica_directory
+
+    folder = replica_directory(directory, replica)
+    note = covering_checkpoint(folder, height)
+    payload = entry_at(folder, height).record.payload
+    included = inclusion(folder, height, note.checkpoint.size)
+    path = out or Path(f"{folder.name}-{height}.tlog-proof")
+    record = path.with_suffix(".record")
+    if path == record:
+        raise StoreError(f"{path} is reserved for the proof's block file; give another --out")
+    write_new({path: format_proof(proof_file(included, note)), record: payload})
+    signers = len(note.cosignatures)
+    data = {
+        "proof": str(path),
+        "record": str(record),
+        "height": height,
+        "size": note.checkpoint.size,
+        "origin": note.checkpoint.origin,
+        "cosignatures": signers,
+    }
+    proof_word, record_word = shell_word(str(path)), shell_word(str(record))
+    facts = [
+        ("proof", f"{proof_word}: {len(included.proof)} hashes, {signers} cosignatures"),
+        ("record", f"{record_word}: {len(payload)} bytes"),
+        ("check", f"tclearn ledger verify-proof {proof_word} {record_word} --genesis SEGMENT"),
+    ]
+    return Output([Facts(facts)], data)
+
+
+@command(commands, "ledger policy runs/quickstart > policy", json=False)
+def policy(directory: RunArgument, replica: ReplicaOption = None) -> Output:
+    """Print a witness policy that names the logs and keys of a run's hospitals, to be edited."""
+    from tclearn.ledger.evidence.reading import read_trusted_chain
+    from tclearn.ledger.storage.segments import segment_path
+    from tclearn.ledger.transparency.policy import default_policy, format_policy
+    from tclearn.simulation.runs.history import replica_directory
+
+    trusted = read_trusted_chain(segment_path(replica_directory(directory, replica), 0))
+    return Output([Verbatim(format_policy(default_policy(trusted)).decode())])
+
+
+@command(commands, "ledger verify-proof P.tlog-proof P.record --genesis SEGMENT")
+def verify_proof(
+    proof: Annotated[Path, typer.Argument(metavar="PROOF", help="The proof.")],
+    record: Annotated[Path, typer.Argument(metavar="RECORD", help="The block's file.")],
+    genesis: GenesisOption,
+    policy: Annotated[
+        Path | None,
+        typer.Option(help="A witness policy; by default more than two thirds of the hospitals."),
+    ] = None,
+) -> Output:
+    """Verify an inclusion proof against its cosigned checkpoint, without the ledger."""
+    from tclearn.ledger.audit.inclusion import check_record
+    from tclearn.ledger.errors import Violation
+    from tclearn.ledger.evidence.reading import read_trusted_chain
+    from tclearn.ledger.format.note_fields import CheckpointError
+    from tclearn.ledger.transparency.policy import default_policy, parse_policy
+    from tclearn.ledger.transparency.proofs import parse_proof
+    from tclearn.osutil.files import parsed, read_input
+    from tclearn.reports.console.ledger import inclusion_output
+
+    trusted = read_trusted_chain(genesis)
+    chosen = default_policy(trusted) if policy is None else parsed(parse_policy, policy)
+    payload, encoded = read_input(record), read_input(proof)
+    try:
+        return inclusion_output(check_record(payload, parse_proof(encoded), trusted, chosen))
+    except (CheckpointError, Violation) as error:
+        data = {"verdict": "not proven", "reason": str(error)}
+        return Output([(bad("not proven"), f": {error}")], data, 1)

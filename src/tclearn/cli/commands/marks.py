@@ -1,0 +1,201 @@
+"""``tclearn export-model``, ``check-model`` and ``watermark``."""
+
+from dataclasses import asdict
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from tclearn.formatting.parts import Facts, Output, Part, Table, bad, good
+from tclearn.formatting.shell import shell_word
+
+from ..command import command, group
+from ..options import GenesisOption, RunArgument
+
+commands = typer.Typer()
+watermark = group(
+    "Watermark a model, detect watermarks, and trace a leaked copy to a member.",
+    "watermark trace leaked.safetensors --run runs/quickstart",
+    "watermark extract leaked.safetensors --key mine.key",
+)
+commands.add_typer(watermark, name="watermark")
+
+ModelArgument = Annotated[Path, typer.Argument(metavar="MODEL", help="A safetensors file.")]
+RunOption = Annotated[Path, typer.Option(metavar="RUN", help="The directory of the run.")]
+BitsOption = Annotated[int, typer.Option(metavar="N", help="Watermark length in bits.")]
+
+
+@command(commands, "export-model runs/quickstart --for hospital-3", runs_code=True)
+def export_model(
+    run: RunArgument,
+    member: Annotated[
+        str | None,
+        typer.Option("--for", metavar="MEMBER", help="Make a copy that can be traced to a member."),
+    ] = None,
+    height: Annotated[
+        int | None,
+        typer.Option(
+            metavar="N",
+            help="The last model accepted up to this height; by default the final model.",
+        ),
+    ] = None,
+    out: Annotated[Path | None, typer.Option(help="The file; by default named after RUN.")] = None,
+    onnx: Annotated[bool, typer.Option("--onnx", help="Also write an ONNX file.")] = False,
+) -> Output:
+    """Export the model of a run with a signed provenance statement (its card)."""
+    from tclearn.analysis.watermarking import models
+    from tclearn.analysis.watermarking.cards import card_of
+    from tclearn.reports.console.marks import input_facts
+
+    path = out or Path(f"{run.resolve().name}{f'-{member}' if member else ''}.safetensors")
+    export = models.export_model(run, path, member=member, height=height, onnx=onnx)
+    data = {
+        "model": str(path),
+        "onnx": str(path.with_suffix(".onnx")) if onnx else None,
+        "card": str(card_of(path)),
+        "height": export.height,
+        "for": member,
+        "registration": export.registration,
+        "sha256": export.sha256,
+        "preprocessing": export.preprocessing,
+    }
+    facts = [("model", f"{path}: accepted at height {export.height}")]
+    if onnx:
+        takes = "raw measurements" if export.preprocessing else "preprocessed features only"
+        facts.append(("onnx", f"{data['onnx']}: takes {takes}"))
+    facts += input_facts(export.preprocessing)
+    facts.append(("card", f"{card_of(path)}: signed by {export.signer}"))
+    if export.registration is not None:
+        facts += [
+            ("mark", f"for {member}, entry {export.registration} of the register; if it leaks:"),
+            ("", f"tclearn watermark trace FILE --run {shell_word(str(run))}"),
+        ]
+    return Output([Facts(facts)], data)
+
+
+@command(
+    commands,
+    "check-model model.safetensors --genesis runs/quickstart/ledger/hospital-1/00000000.seg",
+)
+def check_model(model: ModelArgument, genesis: GenesisOption) -> Output:
+    """Verify an exported model against its signed card.
+
+    Exit status: 0 authentic, 1 the model was changed or the card is forged, 2 usage or I/O.
+    """
+    from tclearn.analysis.watermarking.cards import verified_card
+    from tclearn.analysis.watermarking.errors import CardError
+    from tclearn.ledger.chain import start
+    from tclearn.ledger.evidence.reading import read_genesis_file
+    from tclearn.ledger.format.block import core_hash
+
+    block = read_genesis_file(genesis)
+    try:
+        card = verified_card(model, start(block, core_hash(block.core)))
+    except CardError as error:
+        return Output(
+            [(bad("not authentic"), f": {error}")], {"sound": False, "reason": str(error)}, 1
+        )
+    copy = "" if card.member is None else f", the copy for {card.member}"
+    claim = f"{model} is the model accepted at height {card.height}{copy}; signed by {card.signer}"
+    return Output([(good("sound"), f": {claim}")], {"sound": True} | asdict(card))
+
+
+@command(
+    watermark,
+    "watermark embed model.safetensors --run runs/quickstart --owner hospital-1 --key mine.key",
+)
+def embed(
+    model: ModelArgument,
+    run: RunOption,
+    owner: Annotated[str, typer.Option(metavar="MEMBER", help="The owner of the watermark.")],
+    key: Annotated[Path, typer.Option(help="The secret key; generated if the file is missing.")],
+    bits: BitsOption = 256,
+    out: Annotated[Path | None, typer.Option(help="The file of the watermarked model.")] = None,
+) -> Output:
+    """Embed an owner's watermark in an exported model, and register it with the run."""
+    from tclearn.analysis.watermarking.models import embed_mark
+
+    path = out or model.with_name(f"{model.stem}-{owner}{model.suffix}")
+    number = embed_mark(model, path, run=run, owner=owner, key=key, bits=bits).number
+    facts = [
+        ("model", f"{path}: contains a {bits}-bit watermark of {owner}"),
+        ("key", f"{key}: keep it secret; it proves ownership"),
+        ("mark", f"entry {number} of the register"),
+    ]
+    data = {"model": str(path), "owner": owner, "bits": bits, "registration": number}
+    return Output([Facts(facts)], data)
+
+
+@command(
+    watermark,
+    "watermark extract leaked.safetensors --key mine.key --key theirs.key --run runs/quickstart",
+)
+def extract(
+    model: ModelArgument,
+    key: Annotated[list[Path], typer.Option(help="The secret key of a watermark; repeatable.")],
+    bits: BitsOption = 256,
+    run: Annotated[
+        Path | None, typer.Option(metavar="RUN", help="The run whose register settles claims.")
+    ] = None,
+    original: Annotated[
+        Path | None,
+        typer.Option(help="The watermarked model, used to undo a permutation of hidden units."),
+    ] = None,
+) -> Output:
+    """Detect watermarks in a model, and show whose claim was registered first.
+
+    Exit status: 0 a mark was found, 1 none, 2 usage or I/O.
+    """
+    from tclearn.analysis.watermarking.models import find_marks
+
+    marks, claim = find_marks(model, key, bits=bits, run=run, original=original)
+    rows = [
+        (
+            each.key,
+            "found" if each.found else "not found",
+            f"{each.errors} of {each.bits}",
+            f"{each.p_value:.1e}",
+            "-" if each.owner is None else f"{each.registration}, {each.owner}",
+        )
+        for each in marks
+    ]
+    parts: list[Part] = [Table(("key", "mark", "wrong bits", "p-value", "registered"), rows)]
+    if claim is not None:
+        parts += ["", f"{claim.name} registered first, so its claim prevails"]
+    data = {"marks": list(map(asdict, marks)), "owner": None if claim is None else claim.name}
+    return Output(parts, data, 0 if any(each.found for each in marks) else 1)
+
+
+@command(watermark, "watermark trace leaked.safetensors --run runs/quickstart")
+def trace(model: ModelArgument, run: RunOption) -> Output:
+    """Identify whose copy a leaked model came from, even if several copies were averaged.
+
+    Exit status: 0 a recipient was identified, 1 none, 2 usage or I/O.
+    """
+    from tclearn.analysis.watermarking.models import trace_copies
+    from tclearn.reports.console.marks import model_trace_output
+
+    return model_trace_output(trace_copies(model, run))
+
+
+@command(
+    watermark,
+    "watermark trained-on found.safetensors --images scans.npz --key data.key --for university",
+)
+def trained_on(
+    model: ModelArgument,
+    images: Annotated[Path, typer.Option(help="An .npz file of images to probe the model with.")],
+    key: Annotated[Path, typer.Option(help="The secret key of `tclearn data mark --learnable`.")],
+    destinations: Annotated[
+        list[str], typer.Option("--for", metavar="NAME", help="A recipient; repeatable.")
+    ],
+) -> Output:
+    """Test whether a model was trained on watermarked images (an indication, not a proof).
+
+    Exit status: 0 a watermark was detected, 1 none, 2 usage or I/O.
+    """
+    from tclearn.analysis.watermarking.data_tracing import trace_model
+    from tclearn.analysis.watermarking.keys import read_key
+    from tclearn.reports.console.marks import training_trace_output
+
+    return training_trace_output(trace_model(model, images, read_key(key), destinations))

@@ -1,0 +1,159 @@
+"""``tclearn quorums``: analyse and propose quorum sets."""
+
+from pathlib import Path
+from typing import Annotated, Any, Literal
+
+import typer
+
+from tclearn.formatting.parts import Output
+
+from ..command import Commands, command, group
+
+
+class _FileFirst(Commands):
+    """Reads ``quorums FILE`` as ``quorums of FILE``."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Insert the missing command."""
+        if args and args[0] not in {*self.commands, "-h", "--help"}:
+            args = ["of", *args]
+        return super().parse_args(ctx, args)
+
+
+commands = group(
+    "Find the nodes that can halt or split a network (`quorums FILE`), or propose quorum sets.",
+    "quorums quickstart",
+    "quorums nodes.json --merge-by org",
+    "quorums suggest --organisations 3,3,3,3 --survive 2",
+    cls=_FileFirst,
+)
+
+LimitOption = Annotated[
+    str,
+    typer.Option(metavar="TIME", help="The total time limit: 500ms, 10s, 2min."),
+]
+
+
+@command(commands, "quorums nodes.json --organisations orgs.json --merge-by org", name="of")
+def quorums_of(
+    source: Annotated[
+        str,
+        typer.Argument(
+            metavar="FILE|SCENARIO",
+            help="JSON of stellarbeat, MobileCoin, stellar-core or python-fbas; or a scenario.",
+        ),
+    ],
+    merge_by: Annotated[
+        str | None,
+        typer.Option(metavar="ATTRIBUTE", help="Also analyse groups: org, country, isp …"),
+    ] = None,
+    organisations: Annotated[
+        Path | None,
+        typer.Option(metavar="JSON", help="The operator of each node (stellarbeat's list)."),
+    ] = None,
+    without: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NODES", help="Nodes, names or organisations that have failed; A,B or repeated."
+        ),
+    ] = None,
+    only: Annotated[
+        Literal["intersection", "quorum", "halt", "split"] | None,
+        typer.Option(help="Answer only this question; it determines the exit status."),
+    ] = None,
+    chance: Annotated[
+        str | None,
+        typer.Option(
+            metavar="SHARE",
+            help="Also estimate the risk of a halt or split at this fault rate per node: 1%.",
+        ),
+    ] = None,
+    scenario: Annotated[
+        Path | None,
+        typer.Option(metavar="OUT", help="Write the core as a scenario, one hospital per node."),
+    ] = None,
+    limit: LimitOption = "30s",
+    html: Annotated[
+        Path | None, typer.Option(metavar="OUT", help="Draw the trust graph into an HTML file.")
+    ] = None,
+) -> Output:
+    """Find the nodes that can halt a network by failing or split it by lying.
+
+    Exit status: 0 every two quorums share a node, 1 two are disjoint or there is none, 2 usage or
+    I/O, 3 time limit. With --only: 0 answered, 1 already halted or split, 2 and 3 the same.
+    """
+    from tclearn.analysis.quorums import inputs
+    from tclearn.analysis.quorums.core_scenario import core_scenario
+    from tclearn.analysis.quorums.errors import TrustError
+    from tclearn.analysis.quorums.files import read_organisations
+    from tclearn.analysis.quorums.report import analyse, ask
+    from tclearn.osutil.files import check_new, check_page, write_new, write_page
+    from tclearn.reports.console.quorums import analysis_output, answer_output
+    from tclearn.reports.quorum_graph import picture
+
+    if only is not None and (merge_by or html or chance or scenario):
+        raise TrustError(
+            "--only asks one question; omit --merge-by, --html, --chance and --scenario"
+        )
+    probability = None if chance is None else inputs.probability(chance)
+    limit_us = inputs.time_limit_us(limit)
+    if html is not None:
+        check_page(html, "--html")
+    if scenario is not None:
+        check_new(scenario, "--scenario")
+    graph = inputs.graph_of(source)
+    if organisations is not None:
+        graph = graph.with_organisations(read_organisations(organisations))
+    groups = None if merge_by is None else graph.groups(inputs.attribute_named(merge_by))
+    failed = graph.find(without or ())
+    if only is not None:
+        return answer_output(ask(graph, only, inputs.deadline(limit_us), failed), graph)
+    report = analyse(graph, inputs.deadlines(limit_us), failed, groups)
+    written = []
+    if html is not None:
+        write_page(html, picture(report), "--html")
+        written.append(f"The picture is in {html}.")
+    if scenario is not None:
+        write_new({scenario: core_scenario(report).encode()}, "--scenario")
+        written.append(f"The scenario is in {scenario}.")
+    return analysis_output(report, probability, written)
+
+
+@command(commands, "quorums suggest --organisations 3,3,3,3 --survive 2 --lying 3", name="suggest")
+def quorums_suggest(
+    source: Annotated[
+        str | None,
+        typer.Argument(metavar="[FILE|SCENARIO]", help="The hospitals that need quorum sets."),
+    ] = None,
+    organisations: Annotated[
+        str | None,
+        typer.Option(
+            metavar="N,N…", help="Instead of FILE: the number of hospitals in each organisation."
+        ),
+    ] = None,
+    survive: Annotated[
+        int, typer.Option(min=0, help="Crashed hospitals to tolerate without a halt.")
+    ] = 0,
+    lying: Annotated[
+        int, typer.Option(min=0, help="Byzantine hospitals to tolerate without a split.")
+    ] = 0,
+    survive_organisations: Annotated[
+        int, typer.Option(min=0, help="Like --survive, for whole organisations.")
+    ] = 0,
+    lying_organisations: Annotated[
+        int, typer.Option(min=0, help="Like --lying, for whole organisations.")
+    ] = 0,
+    limit: LimitOption = "30s",
+) -> Output:
+    """Propose quorum sets that tolerate crashes and Byzantine faults, or prove that none can.
+
+    Exit status: 0 proposed, 1 proved impossible, 2 usage or I/O, 3 neither.
+    """
+    from tclearn.analysis.quorums.inputs import deadline, members_of, time_limit_us
+    from tclearn.analysis.quorums.suggest import Requirements, suggest
+    from tclearn.reports.console.quorums import suggestion_output
+
+    groups = members_of(source, organisations)
+    required = Requirements(survive, lying, survive_organisations, lying_organisations)
+    suggestion = suggest(groups, required, deadline(time_limit_us(limit)))
+    return suggestion_output(suggestion, organised=max(map(len, groups.values())) > 1)

@@ -1,0 +1,231 @@
+"""``tclearn report``, ``principles``, ``compare``, ``replay`` and ``sees``."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Final, Literal
+
+import typer
+
+from tclearn.formatting.parts import Output
+
+from ..bar import progress_bar
+from ..command import command
+from ..newest import newest_run, newest_runs
+from ..options import DataOption, NewestRunArgument
+
+if TYPE_CHECKING:
+    from tclearn.config.scenario import Scenario
+
+COMPARED_MIN: Final = 2
+"""Runs that a comparison needs."""
+
+
+commands = typer.Typer()
+
+
+@command(
+    commands,
+    "report runs/quickstart",
+    "report runs/quickstart --slot 7",
+    "report studies/two-thirds --figures paper/figures",
+)
+def report(
+    directory: Annotated[
+        Path,
+        typer.Argument(
+            metavar="RUN|STUDY",
+            help="The directory of a run or of a study; by default the newest run in ./runs.",
+            default_factory=newest_run,
+            show_default=False,
+        ),
+    ],
+    out: Annotated[
+        Path | None,
+        typer.Option(metavar="FILE", help="The page; by default next to the directory."),
+    ] = None,
+    figures: Annotated[
+        Path | None, typer.Option(metavar="DIR", help="Also write each chart to a file in DIR.")
+    ] = None,
+    form: Annotated[
+        Literal["svg", "pdf", "png"] | None,
+        typer.Option("--format", help="The format of the figures; by default svg."),
+    ] = None,
+    slot: Annotated[
+        list[int] | None,
+        typer.Option(min=1, metavar="N", help="Include the messages of this slot; repeatable."),
+    ] = None,
+) -> Output:
+    """Write the results of a run or a study as one HTML page that needs no network.
+
+    Exit status: 0 written, 2 usage or I/O.
+    """
+    from tclearn.osutil.files import beside, cannot_write, check_page, write_page
+    from tclearn.reports.console.report import kind_of, page_of, report_output
+    from tclearn.reports.document import render
+    from tclearn.reports.drawing import write_figures
+    from tclearn.reports.page_parts import charts_of
+    from tclearn.simulation.runs.errors import ReportError
+
+    if form is not None and figures is None:
+        raise ReportError("--format requires --figures DIR")
+    kind, file = kind_of(directory), out or beside(directory, ".report.html")
+    check_page(file)
+    drawn: Sequence[Path] = ()
+    with progress_bar() as bar:
+        bar.step("reading")
+        page = page_of(directory, slot or (), bar.step)
+        bar.step("writing the page")
+        size_bytes = write_page(file, render(page))
+        if figures is not None:
+            bar.step("drawing figures")
+            try:
+                drawn = write_figures(charts_of(page), figures, form or "svg")
+            except OSError as error:
+                raise cannot_write(Path(error.filename or figures), error, "--figures") from None
+    return report_output(page, kind, file, size_bytes, drawn)
+
+
+@command(commands, "principles runs/quickstart")
+def principles(directory: NewestRunArgument) -> Output:
+    """Assess a run against the seven principles of trustworthy AI.
+
+    Exit status: 0 measured, 2 usage or I/O.
+    """
+    from tclearn.analysis.run_measurements import measure
+    from tclearn.reports.console.principles import principles_output
+    from tclearn.reports.principles import principles as assess
+    from tclearn.simulation.runs.results import load_run
+
+    run = load_run(directory)
+    assessed = assess(measure(run), run.scenario.validation.epsilon_local_ppm)
+    return principles_output(assessed, directory)
+
+
+@command(commands, "compare runs/quickstart runs/fedavg")
+def compare(
+    runs: Annotated[
+        list[Path] | None,
+        typer.Argument(
+            metavar="RUN",
+            help="The directories of 2 to 10 runs; by default the newest in ./runs.",
+        ),
+    ] = None,
+) -> Output:
+    """Compare runs: their settings, results, costs and measures of security.
+
+    For two runs with the same genesis, also show where their chains differ.
+    """
+    from tclearn.analysis.security_comparison import compare_with_security
+    from tclearn.reports.console.compare import comparison_output
+    from tclearn.simulation.runs.anchoring import ANCHOR_SUFFIX
+    from tclearn.simulation.runs.results import load_run
+
+    chosen = runs or []
+    if len(chosen) < COMPARED_MIN:
+        chosen = [*chosen, *newest_runs(COMPARED_MIN - len(chosen), chosen)]
+    # `runs/*` also matches the anchors next to the runs.
+    loaded = [load_run(each) for each in chosen if not each.name.endswith(ANCHOR_SUFFIX)]
+    with progress_bar() as bar:
+        bar.step("auditing the runs")
+        return comparison_output(compare_with_security(loaded))
+
+
+@command(
+    commands,
+    "replay runs/quickstart",
+    "replay runs/quickstart --node hospital-2 --until 5",
+    runs_code=True,
+)
+def replay(
+    directory: NewestRunArgument,
+    until: Annotated[
+        int | None,
+        typer.Option(metavar="SLOT", min=1, help="Replay up to this slot, and show it in full."),
+    ] = None,
+    node: Annotated[
+        str | None,
+        typer.Option(metavar="HOSPITAL", help="Show what this hospital received and decided."),
+    ] = None,
+    data: DataOption = None,
+) -> Output:
+    """Repeat a run from its inputs, and compare every block and every line of its trace.
+
+    Exit status: 0 the same, 1 it differs, 2 usage or I/O, 3 incomplete.
+    """
+    from tclearn.simulation.runs.results import load_run
+
+    instances = _instances(load_run(directory).scenario, directory, node)
+    with progress_bar() as bar:
+        bar.step("loading torch and the data")
+        from tclearn.analysis.replay import replay as repeat
+        from tclearn.analysis.replay.timeline import Timeline
+        from tclearn.reports.console.replay import replay_output
+
+        timeline = None
+        if node is not None or until is not None:
+            timeline = Timeline(instances, until, main_only=node is None)
+        return replay_output(directory, repeat(directory, bar.step, timeline, data), timeline)
+
+
+def _instances(scenario: "Scenario", run: Path, node: str | None) -> frozenset[str]:
+    """The instances to show: all, or one by its name or that of its replica.
+
+    Raises:
+        ReportError: No instance has that name.
+    """
+    from tclearn.simulation.adversaries import expanded
+    from tclearn.simulation.engine.directory import replica_name
+    from tclearn.simulation.runs.errors import ReportError
+
+    known = {replica_name(each): each for each in expanded(scenario).instances}
+    if node is None:
+        return frozenset(known.values())
+    chosen = known.get(replica_name(node))
+    if chosen is None:
+        raise ReportError(f"--node: {run} has no hospital {node!r}; it has {', '.join(known)}")
+    return frozenset({chosen})
+
+
+@command(
+    commands,
+    "sees runs/quickstart",
+    "sees runs/quickstart --patients",
+    "sees runs/zkfl-pq --breaks x25519=2032 --breaks ml-kem-768=2060",
+    runs_code=True,
+)
+def sees(
+    directory: NewestRunArgument,
+    breaks: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="ALGORITHM=YEAR",
+            help="The year in which x25519, ml-kem-768 or bfv-8192 is broken, or never; "
+            "repeatable.",
+        ),
+    ] = None,
+    patients: Annotated[
+        bool,
+        typer.Option("--patients", help="Also reconstruct patients by gradient inversion."),
+    ] = False,
+    data: DataOption = None,
+) -> Output:
+    """Show which updates, sums and models each observer of a run can read.
+
+    The run is replayed, and its traffic is decrypted with each observer's keys. An attacker who
+    records the traffic can decrypt more of it once an algorithm is broken.
+
+    Exit status: 0 shown, 1 the replay differs, 2 usage or I/O, 3 it cannot be repeated.
+    """
+    from tclearn.analysis.leakage.quantum_horizon import read_years
+    from tclearn.simulation.runs.results import load_run
+    from tclearn.simulation.runs.summary_text import secrecy_limit
+
+    limit = secrecy_limit(load_run(directory).scenario)  # refuses a non-run before torch loads
+    years = read_years(breaks or ())
+    with progress_bar() as bar:
+        bar.step("loading torch and the data")
+        from tclearn.analysis.leakage.matrix import observe
+        from tclearn.reports.console.leakage import observers_output
+
+        found = observe(directory, bar.step, data, years, patients=patients)
+        return observers_output(directory, *found, patients=patients, limit=limit)

@@ -1,0 +1,174 @@
+"""``tclearn run`` and ``screen``."""
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from functools import partial
+from itertools import chain
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Final
+
+import typer
+
+from tclearn.config.errors import ScenarioError
+from tclearn.formatting.humanize import percent, seconds
+from tclearn.formatting.parts import Output, unsure
+from tclearn.formatting.shell import command_line
+from tclearn.osutil.signals import say, stop_on_signal
+
+from ..bar import progress_bar
+from ..command import command
+from ..newest import numbered_run_note
+from ..options import DataOption, QuietOption, ScenarioArgument, SeedOption, SetOption, with_seed
+
+if TYPE_CHECKING:
+    from tclearn.config.scenario import Scenario
+    from tclearn.simulation.coalition.outcome import RoundRow
+    from tclearn.simulation.runs.running import Progress
+
+LINE_COUNT_MAX: Final = 60
+"""Rounds printed during a run; longer runs print the rejected ones and every n-th."""
+
+commands = typer.Typer()
+_stopping = partial(stop_on_signal, "stopping after the current event")
+
+
+@command(commands, "run quickstart --seed 7 --out runs/seven", runs_code=True)
+def run(
+    scenario: ScenarioArgument,
+    seed: SeedOption = None,
+    out: Annotated[
+        Path | None, typer.Option(help="The directory of the run; by default in ./runs.")
+    ] = None,
+    data: DataOption = None,
+    overrides: SetOption = None,
+    quiet: QuietOption = False,
+    resume: Annotated[
+        bool,
+        typer.Option(help="Resume an interrupted run; SCENARIO is its directory."),
+    ] = False,
+) -> Output:
+    """Run a scenario, and write its ledgers, models and tables to a directory.
+
+    Exit status: 0 as expected, 1 not as expected, 2 usage or I/O, 3 undecided.
+    """
+    from tclearn.config.data import data_warnings
+    from tclearn.config.load import scenario_from
+    from tclearn.config.source import open_document
+    from tclearn.reports.console.run import counterexample, run_output
+    from tclearn.simulation.runs import running
+    from tclearn.simulation.runs.summary_text import repeating, without_places
+
+    from ..quorum_check import warn_of_disjoint_quorums
+
+    if resume:
+        if seed is not None or out is not None or overrides:
+            raise typer.BadParameter("--resume cannot be combined with --seed, --out or --set")
+        return _resume(Path(scenario), data, quiet=quiet)
+    settings = list(overrides or ())
+    if data is not None:
+        settings.append(f"data.source={os.path.relpath(data)}")
+    document = open_document(scenario)
+    loaded = scenario_from(document, with_seed(settings, seed))
+    running.check_ready(loaded, out)
+    warn_of_disjoint_quorums(loaded)
+    for warning in data_warnings(loaded.data):
+        say(warning)
+    repeat = repeating(scenario, loaded, settings)
+    stored = command_line(without_places(repeat))
+    with document.locating(), _round_printer(loaded, quiet=quiet) as progress:
+        result = running.run(loaded, out, progress, stopping=_stopping, repeat=stored)
+    output = run_output(result, command_line(repeat))
+    if quiet:
+        notes = [] if out else numbered_run_note(result.path, loaded.name)
+        return replace(output, parts=(), notes=notes)
+    if result.stopped_by is not None:
+        return output
+    return replace(output, parts=chain(output.parts, counterexample(loaded, result.facts)))
+
+
+def _resume(directory: Path, data: Path | None, *, quiet: bool) -> Output:
+    from tclearn.reports.console.run import run_output
+    from tclearn.simulation.runs.resuming import inputs_to_go_on
+    from tclearn.simulation.runs.running import go_on
+
+    inputs = inputs_to_go_on(directory, data)
+    with _round_printer(inputs.scenario, quiet=quiet) as progress:
+        result = go_on(directory, inputs, progress, stopping=_stopping)
+    output = run_output(result, result.facts.repeat or "")
+    return replace(output, parts=()) if quiet else output
+
+
+@contextmanager
+def _round_printer(scenario: "Scenario", *, quiet: bool) -> Iterator["Progress"]:
+    """Print rounds above a progress bar as they are decided."""
+    from tclearn.reports.console.run import round_line
+    from tclearn.simulation.runs.summary_text import secrecy_limit
+
+    rounds = scenario.rounds
+    every = -(-rounds // LINE_COUNT_MAX)
+
+    def show(row: "RoundRow") -> None:
+        score = "" if row.global_score is None else f", G {percent(row.global_score)}"
+        bar.step(f"round {row.height}{score}, simulated {seconds(row.decided_us)}", row.height)
+        if row.height % every == 0 or row.type.value == "rejected":
+            bar.tell(round_line(row, scenario))
+
+    with progress_bar(counted=True, on_stdout=True, hidden=quiet) as bar:
+        if limit := secrecy_limit(scenario):
+            bar.tell(unsure(limit))
+        bar.step("loading torch and the data", total=rounds + 1)
+        yield show
+
+
+@command(commands, "screen --cohort ageing --patients 100", "screen", "screen runs/mine")
+def screen(
+    directory: Annotated[
+        Path | None,
+        typer.Argument(metavar="[RUN]", help="Screen the test set of a run with its model."),
+    ] = None,
+    cohort: Annotated[
+        str | None,
+        typer.Option(
+            metavar="NAME|FILE",
+            help="ageing (dementia, synthetic), the table oasis_longitudinal.csv of OASIS-2, or "
+            "breast-cancer (the default).",
+        ),
+    ] = None,
+    model: Annotated[
+        str, typer.Option(metavar="KIND", help="The model to train: logistic or mlp.")
+    ] = "logistic",
+    patients: Annotated[
+        int, typer.Option(metavar="N", min=1, max=100_000, help="Patients to screen.")
+    ] = 50,
+    seed: Annotated[int, typer.Option(metavar="N", min=0, help="Selects the volunteers.")] = 42,
+    join: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            help="Write the records of patients who join a study, as data for `run`.",
+        ),
+    ] = None,
+) -> Output:
+    """Screen patients with encrypted records and model, and compare with plaintext results."""
+    if directory is not None and (cohort is not None or join is not None):
+        raise ScenarioError("a RUN has its own cohort and model; omit --cohort and --join")
+    from tclearn.reports.console.screen import screening_output
+    from tclearn.simulation.runs.screening import KINDS, screen_run, train_and_screen
+
+    if model not in KINDS:
+        raise ScenarioError(f"--model {model}: expected {' or '.join(KINDS)}")
+    with progress_bar() as bar:
+        advance = partial(bar.advance, bar.add_task("screening", total=patients))
+        if directory is not None:
+            return screening_output(*screen_run(directory, patients, advance), {})
+        result = train_and_screen(
+            cohort=cohort or "breast-cancer",
+            model=model,
+            count=patients,
+            seed=seed,
+            joined=join,
+            advance=advance,
+        )
+    return screening_output(*result)

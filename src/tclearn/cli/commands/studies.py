@@ -1,0 +1,177 @@
+"""``tclearn study`` and ``calibrate``."""
+
+from functools import partial
+from pathlib import Path
+from typing import Annotated, Literal
+
+import typer
+
+from tclearn.formatting.parts import Output, Verbatim
+from tclearn.osutil.signals import stop_on_signal
+
+from ..bar import progress_bar
+from ..command import command
+from ..options import (
+    QuietOption,
+    ScenarioArgument,
+    SeedOption,
+    SetOption,
+    complete_studies,
+    with_seed,
+)
+
+commands = typer.Typer()
+
+
+@command(
+    commands,
+    "study two-thirds",
+    "study mine.yaml --workers 4 --resume",
+    "study two-thirds --set 'sweep.hospitals=[4, 7]' --json",
+    "study two-thirds --engine dask --scheduler tcp://10.0.0.1:8786",
+    runs_code=True,
+)
+def study(
+    source: Annotated[
+        str,
+        typer.Argument(
+            metavar="STUDY",
+            help="A file, or a name from `tclearn list`.",
+            autocompletion=complete_studies,
+        ),
+    ],
+    workers: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Local worker processes; by default one per CPU."),
+    ] = None,
+    engine: Annotated[
+        Literal["local", "dask"],
+        typer.Option(help="Run on local processes or on Dask workers."),
+    ] = "local",
+    scheduler: Annotated[
+        str | None,
+        typer.Option(metavar="ADDR", help="With dask: the scheduler, such as tcp://host:8786."),
+    ] = None,
+    resume: Annotated[bool, typer.Option("--resume", help="Resume an interrupted study.")] = False,
+    out: Annotated[
+        Path | None, typer.Option(help="The directory of the study; by default in ./studies.")
+    ] = None,
+    overrides: SetOption = None,
+    seed: SeedOption = None,
+    show: Annotated[
+        tuple[str, int] | None,
+        typer.Option(
+            metavar="CELL REPLICATION",
+            help="Print the scenario of one replication; STUDY is a directory.",
+        ),
+    ] = None,
+    quiet: QuietOption = False,
+) -> Output:
+    """Run a scenario over a parameter grid; report thresholds or estimates with intervals.
+
+    Replications are saved as they finish, so --resume continues a stopped or killed study.
+    The results do not depend on workers, engine or interruptions.
+
+    Exit status: 0 as expected, 1 not as expected, 2 usage or I/O, 3 a threshold was not decided.
+    """
+    if show is not None:
+        from tclearn.studies.reproducing import replication_yaml
+
+        text = replication_yaml(Path(source), *show)
+        return Output([Verbatim(text)], {"scenario": text})
+    from tclearn.studies.plan import plan
+    from tclearn.studies.running import StudyInterruptedError, run_study, study_command
+    from tclearn.studies.source import load
+
+    from ..study_progress import StudyProgress
+
+    planned = plan(load(source, with_seed(overrides, seed)))
+    repeat = study_command(
+        source,
+        overrides or (),
+        seed,
+        workers=workers,
+        engine=None if engine == "local" else engine,
+        scheduler=scheduler,
+    )
+    with (
+        stop_on_signal("stopping; finished work is saved") as stop,
+        progress_bar(remaining=True, hidden=quiet) as bar,
+    ):
+        try:
+            results = run_study(
+                planned,
+                out,
+                resume=resume,
+                engine=engine,
+                workers=workers,
+                scheduler=scheduler,
+                progress=StudyProgress(planned, bar),
+                stopped=stop.asked,
+                repeat=repeat,
+            )
+        except StudyInterruptedError as advice:
+            return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
+    status = 1 if results.refuted else 0 if results.decided else 3
+    data = {**results.summary, "study_dir": str(results.path)}
+    parts = list(results.parts())
+    if planned.study.appendix is not None:
+        from tclearn.reports.console.appendix import appendix_output
+        from tclearn.studies.papers.appendix import Measurements
+
+        with progress_bar(hidden=quiet) as bar:
+            saved = Measurements(results.path, bar.step)
+            appendix = appendix_output(planned.study.appendix, planned, saved)
+        parts += appendix.parts
+        data["appendix"] = appendix.data
+    return Output(() if quiet else parts, data, status)
+
+
+@command(commands, "calibrate quickstart --runs 50 --out quickstart.verdicts.yaml", runs_code=True)
+def calibrate(
+    scenario: ScenarioArgument,
+    runs: Annotated[int, typer.Option(min=2, metavar="N", help="The number of runs.")] = 20,
+    workers: Annotated[
+        int | None,
+        typer.Option(min=1, metavar="N", help="Local worker processes; by default one per CPU."),
+    ] = None,
+    out: Annotated[
+        Path | None, typer.Option(help="A new file, for the key `calibration` of a study.")
+    ] = None,
+    seed: SeedOption = None,
+    overrides: SetOption = None,
+) -> Output:
+    """Estimate from real training how often hospitals accept clean and poisoned models."""
+    from tclearn.config.load import load
+    from tclearn.ledger.errors import StoreError
+    from tclearn.osutil.directories import ResultDirectory
+    from tclearn.osutil.files import check_new, write_new
+    from tclearn.osutil.workers import usable_cpus
+    from tclearn.simulation.coalition.costs import load_profile
+
+    loaded = load(scenario, with_seed(overrides, seed))
+    load_profile(loaded.costs)
+    if out is not None:
+        check_new(out)
+        ResultDirectory(out.parent).check_writable()
+    with (
+        stop_on_signal("stopping the calibration") as stop,
+        progress_bar(counted=True, remaining=True) as bar,
+    ):
+        from tclearn.reports.console.calibration import calibration_parts
+        from tclearn.studies.calibration import measure
+        from tclearn.studies.calibration.result import to_yaml
+
+        bar.step("running", total=runs)
+        count = workers or usable_cpus()
+        rates = measure.calibrate(loaded, runs, count, partial(bar.step, "running"), stop.asked)
+    if rates is None:
+        return Output(status=128 + (stop.signal() or 0), notes=["interrupted; nothing was written"])
+    use = "to save     use --out FILE, for the key `calibration` of a study"
+    if out is not None:
+        use = f"saved       {out}; in a study:  calibration: {out}"
+        try:
+            write_new({out: to_yaml(rates).encode()}, parents=True)
+        except StoreError as error:  # the measurement may have taken an hour: print it anyway
+            return Output(calibration_parts(rates), rates.as_data(), 2, [str(error)])
+    return Output([*calibration_parts(rates), use], rates.as_data())

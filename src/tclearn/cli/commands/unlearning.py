@@ -1,0 +1,32 @@
+"""``tclearn unlearning``."""
+
+from typing import Annotated
+
+import typer
+
+from tclearn.formatting.parts import Output
+
+from ..bar import progress_bar
+from ..command import command
+from ..options import ScenarioArgument, SetOption
+
+commands = typer.Typer()
+
+
+@command(commands, "unlearning patients-withdraw --seeds 20", runs_code=True)
+def unlearning(
+    scenario: ScenarioArgument,
+    seeds: Annotated[int, typer.Option(min=3, max=10_000, help="Replications.")] = 10,
+    overrides: SetOption = None,
+) -> Output:
+    """Attack the final model for withdrawn patients, beside one retrained without them."""
+    from tclearn.config.load import scenario_from
+    from tclearn.config.source import open_document
+
+    document = open_document(scenario)
+    loaded = scenario_from(document, overrides or ())
+    with document.locating(), progress_bar() as bar:
+        from tclearn.reports.console.unlearning import unlearning_output
+        from tclearn.studies.unlearning import measure_unlearning  # loads torch
+
+        return unlearning_output(measure_unlearning(loaded, seeds, bar.step))

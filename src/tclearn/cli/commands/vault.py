@@ -1,0 +1,243 @@
+"""``tclearn vault``: one command for each step of owner, researcher and cloud."""
+
+from functools import partial
+from pathlib import Path
+from typing import Annotated, Final
+
+import typer
+
+from tclearn.formatting.parts import Facts, Output, Table, dim, unsure
+
+from ..bar import progress_bar
+from ..command import command, group
+from ..options import DecimalOption
+
+VaultArgument = Annotated[Path, typer.Argument(metavar="VAULT", help="The folder of the vault.")]
+KeyOption = Annotated[Path, typer.Option(metavar="FILE", help="The owner's secret key.")]
+OutOption = Annotated[Path, typer.Option(metavar="FILE", help="The file to create.")]
+
+_MODEL_READERS: Final = "the researcher, and the vault's owner if they get the encrypted model"
+
+commands = group(
+    "Keep a person's visits encrypted for years, and screen them with later models.",
+    "vault new cloud/anna --key anna/secret.key",
+    "vault add cloud/anna anna/visit.csv --key anna/secret.key",
+    "vault model lab/run --for cloud/anna/public.key --out cloud/anna.model",
+    "vault screen cloud/anna cloud/anna.model --out anna/result",
+    "vault open anna/result --key anna/secret.key",
+)
+
+
+@command(commands, "vault new cloud/anna --key anna/secret.key")
+def new(vault: VaultArgument, key: KeyOption) -> Output:
+    """Owner: create an empty vault and its secret key."""
+    from tclearn.simulation.screening.vault.owner import create_vault
+    from tclearn.simulation.screening.vault.store import PUBLIC_KEY
+
+    create_vault(vault, key)
+    return _facts(
+        {"vault": vault, "public_key": vault / PUBLIC_KEY, "secret_key": key},
+        "Back up the secret key: nothing else opens the vault.",
+    )
+
+
+@command(commands, "vault add cloud/anna visit.csv --key secret.key --category sex=F,M")
+def add(
+    vault: VaultArgument,
+    table: Annotated[Path, typer.Argument(metavar="TABLE", help="One row for each visit.")],
+    key: KeyOption,
+    category: Annotated[
+        list[str] | None,
+        typer.Option(metavar="COLUMN=A,B", help="A categorical column and all its values."),
+    ] = None,
+    ignore: Annotated[
+        list[str] | None, typer.Option(metavar="COLUMN", help="A column to leave out.")
+    ] = None,
+    missing: Annotated[
+        list[str] | None, typer.Option(metavar="TEXT", help="A marker of missing values.")
+    ] = None,
+    decimal: DecimalOption = None,
+) -> Output:
+    """Owner: encrypt visits into a vault."""
+    from tclearn.fl.text import formed
+    from tclearn.simulation.screening.vault.owner import VaultOwner
+    from tclearn.simulation.screening.vault.store import Vault
+    from tclearn.simulation.screening.vault.visits import read_visits
+
+    declared = (each.partition("=") for each in category or ())
+    categories = {formed(name): _names(values, "--category") for name, _, values in declared}
+    owner, store = VaultOwner(key), Vault(vault)
+    visits = read_visits(
+        table,
+        categories=categories,
+        ignore=[formed(name) for name in ignore or ()],
+        missing=missing or (),
+        decimal=decimal,
+    )
+    with progress_bar() as bar:
+        for done, visit in enumerate(visits):
+            bar.step("encrypting visits", done, len(visits))
+            owner.add(store, visit)
+    return _facts(
+        {"added": len(visits), "visits": store.visit_count(), "columns": list(visits[0].cells)}
+    )
+
+
+@command(commands, "vault model runs/screening --for public.key --out anna.model")
+def model(
+    run: Annotated[Path, typer.Argument(metavar="RUN", help="A run with a logistic model.")],
+    public_key: Annotated[
+        Path, typer.Option("--for", metavar="FILE", help="The public.key of the vault.")
+    ],
+    out: OutOption,
+) -> Output:
+    """Researcher: encrypt the model of a run for one vault."""
+    from tclearn.osutil.files import write_new
+    from tclearn.simulation.runs.vault_model import encrypted_model
+    from tclearn.simulation.screening.vault.files import PublicKeyFile, read, to_bytes
+
+    with progress_bar() as bar:
+        bar.step("loading and encrypting the model")
+        encrypted = encrypted_model(run, read(PublicKeyFile, public_key))
+    write_new({out: to_bytes(encrypted)}, parents=True)
+    return _facts({"model": out, "estimates": encrypted.positive, "readable_by": _MODEL_READERS})
+
+
+@command(commands, "vault screen cloud/anna anna.model --out result")
+def screen(
+    vault: VaultArgument,
+    model: Annotated[
+        Path,
+        typer.Argument(
+            metavar="MODEL", help="An encrypted model, or a run if the researcher screens."
+        ),
+    ],
+    out: OutOption,
+) -> Output:
+    """Cloud: apply an encrypted model to all visits, without a secret key."""
+    from tclearn.osutil.files import write_new
+    from tclearn.simulation.screening.vault.files import ModelFile, read, to_bytes
+    from tclearn.simulation.screening.vault.store import Vault
+
+    store = Vault(vault)
+    with progress_bar() as bar:
+        advance = partial(bar.advance, bar.add_task("screening", total=store.visit_count()))
+        if model.is_dir():
+            from tclearn.simulation.runs.vault_model import encrypted_model
+
+            encrypted, readers = encrypted_model(model, store.public_key), "anybody with the run"
+        else:
+            encrypted, readers = read(ModelFile, model), _MODEL_READERS
+        result = store.screen(encrypted, advance)
+    write_new({out: to_bytes(result)}, parents=True)
+    return _facts({"result": out, "visits": len(result.absent), "model_readable_by": readers})
+
+
+@command(commands, "vault open result --key secret.key", name="open")
+def open_result(
+    file: Annotated[Path, typer.Argument(metavar="RESULT", help="The file from vault screen.")],
+    key: KeyOption,
+) -> Output:
+    """Owner: decrypt a result, rounded to whole percent."""
+    from tclearn.simulation.screening.vault.files import ResultFile, read
+    from tclearn.simulation.screening.vault.owner import VaultOwner
+
+    result = read(ResultFile, file)
+    visits = list(enumerate(zip(VaultOwner(key).percents(result), result.absent, strict=True), 1))
+    table = Table(
+        ("visit", f"probability of {result.positive}", "columns not stored"),
+        [(str(n), f"{percent} %", ", ".join(absent) or "-") for n, (percent, absent) in visits],
+    )
+    data = [{"visit": n, "percent": percent, "absent": absent} for n, (percent, absent) in visits]
+    note = dim("Rounded, because exact CKKS results leak the key.")
+    return Output([table, note], {"positive": result.positive, "visits": data})
+
+
+@command(
+    commands, "vault volunteer cloud/anna --key k --study memory --columns Age,MMSE --out a.csv"
+)
+def volunteer(
+    vault: VaultArgument,
+    key: KeyOption,
+    study: Annotated[str, typer.Option(metavar="NAME", help="Each study gets its own pseudonym.")],
+    columns: Annotated[str, typer.Option(metavar="A,B", help="The columns that were agreed to.")],
+    out: OutOption,
+    join: Annotated[
+        Path | None, typer.Option(metavar="FILE", help="The study's table so far.")
+    ] = None,
+    age: Annotated[
+        str | None,
+        typer.Option(metavar="A,B", help="Columns to put in decades; by default those named age."),
+    ] = None,
+    identifying: Annotated[
+        str | None,
+        typer.Option(metavar="A,B", help="Columns that an outsider may know; by default all."),
+    ] = None,
+) -> Output:
+    """Owner: release agreed columns for training, pseudonymised."""
+    from tclearn.fl.text import formed
+    from tclearn.osutil.files import write_new
+    from tclearn.simulation.screening.vault import volunteering
+    from tclearn.simulation.screening.vault.owner import VaultOwner
+    from tclearn.simulation.screening.vault.store import Vault
+
+    agreed, owner = _names(columns, "--columns"), VaultOwner(key)
+    ages = volunteering.age_columns(agreed) if age is None else _names(age, "--age")
+    known = agreed if identifying is None else _names(identifying, "--identifying")
+    if others := {*ages, *known} - {*agreed}:
+        raise typer.BadParameter(f"{min(others)!r} is not among --columns")
+    records = owner.records(Vault(vault))
+    rows = volunteering.released(records, agreed, ages, owner.pseudonym(formed(study)))
+    if join is not None:
+        rows = volunteering.joined(join, rows)
+    write_new({out: volunteering.as_csv(rows)}, parents=True)
+    return _facts(
+        {
+            "table": out,
+            "people": len({row[volunteering.PATIENT] for row in rows}),
+            "in_decades": ages,
+            "identifying": known,
+            "people_with_rarest_combination": volunteering.rarest_count(rows, known),
+        },
+        "The table is pseudonymised, not anonymous.",
+    )
+
+
+@command(commands, "vault remove cloud/anna --yes")
+def remove(
+    vault: VaultArgument,
+    yes: Annotated[bool, typer.Option("--yes", help="Confirm the deletion.")] = False,
+) -> Output:
+    """Owner or cloud: delete a vault; this needs no key."""
+    from tclearn.fl.errors import VaultError
+    from tclearn.simulation.screening.vault.store import Vault
+
+    store = Vault(vault)
+    count = store.visit_count()
+    if not yes:
+        raise VaultError(f"this deletes all visits of {vault} for good; confirm with --yes")
+    return _facts(
+        {"visits_removed": count, "other_files_kept": [str(path) for path in store.remove()]},
+        "Destroy the secret key and its backups to make copies of the vault unreadable.",
+    )
+
+
+def _names(text: str, option: str) -> list[str]:
+    from tclearn.fl.text import formed
+
+    names = [formed(name) for name in text.split(",")]
+    if not all(names):
+        raise typer.BadParameter("expected names separated by commas", param_hint=option)
+    return names
+
+
+def _facts(facts: dict[str, Path | str | int | list[str]], warning: str = "") -> Output:
+    rows = [
+        (
+            name.replace("_", " "),
+            (", ".join(value) or "-") if isinstance(value, list) else str(value),
+        )
+        for name, value in facts.items()
+    ]
+    data = {name: str(each) if isinstance(each, Path) else each for name, each in facts.items()}
+    return Output([Facts(rows), *([unsure(warning)] if warning else [])], data)

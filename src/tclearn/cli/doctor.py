@@ -1,0 +1,156 @@
+"""``tclearn doctor``: versions, signature providers, what is missing or broken, how to mend it."""
+
+import platform
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from importlib.metadata import PackageNotFoundError, requires, version
+from types import MappingProxyType
+from typing import Final
+
+from tclearn.crypto.errors import ProviderError
+from tclearn.crypto.keys.providers.choice import ProviderStatus, choose, liboqs_ml_kem
+from tclearn.crypto.keys.providers.liboqs import BUILD_COMMANDS
+from tclearn.crypto.keys.signature import Algorithm, providers
+from tclearn.formatting.parts import Output, Part, Table, Text, Verbatim, bad, good, unsure
+from tclearn.installing import pip_install
+
+from .libraries import MODULES, failures
+
+_TORCH_HINT: Final = (
+    'for torch on Linux, add the --index-url for "CPU" from PyTorch\'s "Get Started" page'
+)
+
+PARTS: Final[Mapping[str, str]] = MappingProxyType(
+    {
+        "reports": "pages and figures: tclearn report, tclearn quorums --html",
+        "solvers": "large networks in seconds: tclearn quorums",
+        "parquet": "data in Parquet files",
+        "onnx": "models in ONNX: tclearn export-model --onnx",
+        "privacy": "differential privacy: privacy in a scenario",
+        "cluster": "studies on several machines: tclearn study --engine dask",
+    }
+)
+"""The optional parts of the program, and what they are for."""
+
+
+def examine(*, load: bool = True) -> Output:
+    """Report what is missing and, if every library is to be loaded, what is broken."""
+    needed = _packages()
+    optional = {part: _packages(part) for part in PARTS}
+    everything = needed | {
+        name: state for each in optional.values() for name, state in each.items()
+    }
+    signers = providers()
+    signer, obstacle = _signer()
+    broken = _broken([name for name, state in everything.items() if state]) if load else {}
+    missing = sorted(name for name, state in needed.items() if state is None)
+    healthy = signer is not None and not missing and not broken
+    ml_kem = "liboqs" if signer is not None and liboqs_ml_kem() else "openssl"
+    data = {
+        "healthy": healthy,
+        "loaded": load,
+        "python": platform.python_version(),
+        "machine": platform.machine(),
+        "packages": needed,
+        "optional": optional,
+        "missing": missing,
+        "broken": broken,
+        "signer": signer,
+        "ml_kem": ml_kem,
+        "obstacle": obstacle,
+        "providers": [_described(each) for each in signers],
+    }
+    rows = [
+        (name, (state or bad("missing"), bad("  cannot be loaded") if name in broken else ""))
+        for name, state in needed.items()
+    ]
+    parts: list[Part] = [f"Python {platform.python_version()} on {platform.machine()}", ""]
+    parts.append(Table(("package", "version"), rows))
+    if missing:
+        parts += ["", f"install what is missing: {pip_install(*missing)}", *_hints(missing)]
+    for part, packages in optional.items():
+        if not packages.keys() <= needed.keys():
+            parts += ["", f"{part}, for {PARTS[part]}", _state(packages, broken, loaded=load)]
+    for name, reason in broken.items():
+        again = pip_install("--force-reinstall", name)
+        parts += ["", f"{name} cannot be loaded: {reason}", f"install it again: {again}"]
+        parts += _hints([name])
+    chosen = f"runs are signed by {signer}; channels use the ML-KEM of {ml_kem}"
+    parts += ["", *_providers(signers), "", obstacle or chosen, ""]
+    verdict = "ready" if load else "installed; only versions were read, loading was not tested"
+    return Output(
+        [*parts, good(verdict) if healthy else bad("not ready")], data, 0 if healthy else 2
+    )
+
+
+def _hints(names: Sequence[str]) -> list[str]:
+    return [_TORCH_HINT] if "torch" in names else []
+
+
+def _state(packages: Mapping[str, str | None], broken: Mapping[str, str], *, loaded: bool) -> Text:
+    if None in packages.values():
+        return unsure("  not installed"), f": {pip_install(*packages)}"
+    if broken.keys() & packages.keys():
+        return bad("  cannot be loaded")
+    versions = ", ".join(f"{name} {version}" for name, version in packages.items())
+    return f"  {'ready' if loaded else 'installed'}: {versions}"
+
+
+def _described(provider: ProviderStatus) -> dict[str, object]:
+    return {
+        "name": provider.name,
+        "available": provider.available,
+        "version": provider.version,
+        "algorithms": [algorithm.value for algorithm in provider.algorithms],
+        "reason": provider.reason,
+    }
+
+
+def _providers(signers: Sequence[ProviderStatus]) -> Iterator[Part]:
+    rows = [
+        (
+            each.name,
+            each.version or unsure("not installed"),
+            ", ".join(algorithm.value for algorithm in each.algorithms),
+        )
+        for each in signers
+    ]
+    yield Table(("signatures by", "version", "algorithms"), rows)
+    for each in signers:
+        if each.reason:
+            yield from ("", f"{each.name}: {each.reason}")
+        if each.name == "liboqs" and not each.available:
+            yield "It is optional. With git, gcc, cmake and ninja (tried on Debian 12 only):"
+            yield Verbatim("".join(f"  {line}\n" for line in BUILD_COMMANDS))
+
+
+def _broken(names: Sequence[str]) -> dict[str, str]:
+    """The packages that are installed and cannot be loaded, and why."""
+    modules = {MODULES[name]: name for name in names if name in MODULES}
+    return {modules[module]: reason for module, reason in failures(list(modules)).items()}
+
+
+def _packages(part: str | None = None) -> dict[str, str | None]:
+    """The packages that tclearn needs, or an optional part of it, with the installed versions."""
+    names = [] if part else ["tclearn"]
+    for text in requires("tclearn") or []:
+        wanted, _, condition = text.partition(";")
+        extra = condition.strip(" ()").removeprefix("extra == ").strip("'\"") or None
+        if extra == part:
+            names.append(re.split(r"[^A-Za-z0-9._-]", wanted)[0])
+    return {name: _version(name) for name in sorted(names)}
+
+
+def _signer() -> tuple[str | None, str]:
+    """Which library would sign a run here, or why none would."""
+    try:
+        return choose(Algorithm.ML_DSA_65).name, ""
+    except ProviderError as error:
+        return None, str(error)
+
+
+def _version(name: str) -> str | None:
+    try:
+        return version(name)
+    except PackageNotFoundError:
+        return None

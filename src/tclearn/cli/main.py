@@ -1,0 +1,160 @@
+"""Runs a command, and turns errors into a message and an exit status.
+
+Exit statuses: 0 as expected or valid; 1 violated, not as expected or invalid; 2 usage, input or
+output; 3 undecided or incomplete; 70 a fault of ours; 128 + n stopped by signal n, where 141 says
+that nobody read on.
+"""
+
+import os
+import signal
+import sys
+import traceback
+import warnings
+from collections.abc import Callable
+from io import TextIOWrapper
+from types import FrameType
+from typing import Never, TextIO
+
+from tclearn.osutil.gc_tuning import collect_rarely
+from tclearn.osutil.signals import SIGNALS, say
+
+USAGE_STATUS = 2
+"""An error of usage, input or output."""
+FAULT_STATUS = 70
+"""A bug in tclearn (EX_SOFTWARE); distinct from every verdict."""
+
+
+def main() -> Never:
+    """Run the command line and exit."""
+    _handle(_end)
+    collect_rarely()
+    # Our matrices are too small for numpy's threads, and each would spin for 0.1 s as it starts.
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    _silence_libraries()
+    try:
+        _open_standard_streams()
+        run()
+    except Exception as error:
+        _fault(error)
+    finally:
+        _handle(signal.SIG_IGN)  # what is left is the interpreter's, and short
+    sys.exit(0)
+
+
+def run() -> None:
+    """Run a command; report errors that the user can fix without a traceback."""
+    # They load here, where a signal finds its handler.
+    from tclearn.config.errors import LeftOutWarning, ScenarioError, SimulationError
+    from tclearn.consensus.errors import ConsensusError
+    from tclearn.crypto.errors import CryptoError
+    from tclearn.fl.errors import FlError
+    from tclearn.ledger.errors import LedgerError
+
+    from .output import OutputError, ReaderGone
+    from .startup import app_for
+
+    ours = (ConsensusError, CryptoError, FlError, LedgerError, ScenarioError, SimulationError)
+    try:
+        with warnings.catch_warnings():
+            warnings.filterwarnings("default", category=LeftOutWarning)
+            warnings.showwarning = _tell
+            app_for(sys.argv[1:])(prog_name="tclearn")
+    except ReaderGone:
+        _drop_output()
+        sys.exit(128 + signal.SIGPIPE)
+    except OutputError as error:
+        _drop_output()
+        fail(error)
+    except (*ours, MemoryError) as error:
+        fail(error)
+    except OSError as error:
+        _check_libraries(error)
+        fail(error)
+
+
+def _silence_libraries() -> None:
+    """Hide the warnings of libraries, unless `PYTHONWARNINGS` is set."""
+    if not sys.warnoptions:
+        warnings.simplefilter("ignore")
+        os.environ["PYTHONWARNINGS"] = "ignore"  # of the workers of a study, too
+
+
+def _tell(
+    message: Warning | str,
+    category: type[Warning],
+    filename: str,
+    lineno: int,
+    file: TextIO | None = None,
+    line: str | None = None,
+) -> None:
+    """Print a warning without its source location."""
+    say(str(message))
+
+
+def _fault(error: Exception) -> Never:
+    """Report a broken library or a bug in tclearn."""
+    _check_libraries(error)
+    traceback.print_exception(error)
+    say("this is a bug in tclearn; please report it with the lines above")
+    sys.exit(FAULT_STATUS)
+
+
+def _check_libraries(error: Exception) -> None:
+    """Exit with status 2 if an error is that of a library which cannot be loaded."""
+    from .libraries import unloadable
+
+    sentence = unloadable(error)
+    if sentence is not None:
+        say(f"{sentence}\nsee tclearn doctor")
+        sys.exit(USAGE_STATUS)
+
+
+def fail(error: Exception) -> Never:
+    """Say what went wrong, where, and what to do; exit with status 2."""
+    say("\n".join([_sentence(error), *getattr(error, "__notes__", [])]))
+    sys.exit(USAGE_STATUS)
+
+
+def _sentence(error: Exception) -> str:
+    if isinstance(error, OSError):
+        what = error.strerror or str(error)
+        return what if error.filename is None else f"{error.filename}: {what}"
+    if isinstance(error, MemoryError):
+        return "out of memory; use fewer hospitals, a smaller model or a smaller data file"
+    return str(error)
+
+
+def _handle(handler: Callable[[int, FrameType | None], None] | signal.Handlers) -> None:
+    for number in SIGNALS:
+        signal.signal(number, handler)
+
+
+def _end(number: int, _: FrameType | None) -> Never:
+    """Exit after cleaning up; a second signal exits immediately."""
+    _handle(_end_now)
+    say("interrupted")
+    sys.exit(128 + number)
+
+
+def _end_now(number: int, _: FrameType | None) -> Never:
+    os._exit(128 + number)
+
+
+def _open_standard_streams() -> None:
+    """Reopen closed standard streams, so that no ledger file gets their descriptors."""
+    while (descriptor := os.open(os.devnull, os.O_RDWR)) <= 2:
+        pass
+    os.close(descriptor)
+    if sys.stdout is None:
+        sys.stdout = open(1, "w", closefd=False)  # noqa: SIM115 (open until the end)
+    if sys.stderr is None:
+        sys.stderr = open(2, "w", closefd=False)  # noqa: SIM115 (open until the end)
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, TextIOWrapper):
+            # A file name may hold what the terminal's encoding does not.
+            stream.reconfigure(errors="backslashreplace")
+
+
+def _drop_output() -> None:
+    """Discard stdout, so that the flush at exit cannot fail again."""
+    os.dup2(os.open(os.devnull, os.O_WRONLY), 1)

@@ -1,0 +1,73 @@
+"""Finds the newest run, the default of commands that are given none."""
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Final
+
+from tclearn.config.errors import ScenarioError
+from tclearn.formatting.shell import command_line, shell_word
+from tclearn.osutil.signals import say
+from tclearn.simulation.runs import RUNS_FOLDER
+
+_SUMMARY_FILE: Final = "run.json"
+
+
+def newest_run() -> Path:
+    """Return and announce the newest run in `./runs`.
+
+    Raises:
+        ScenarioError: There is none.
+    """
+    (path,) = newest_runs(1)
+    return path
+
+
+def newest_runs(count: int, beside: Sequence[Path] = ()) -> Sequence[Path]:
+    """Return and announce the newest runs in `./runs` other than `beside`, oldest first.
+
+    Raises:
+        ScenarioError: There are too few.
+    """
+    known = {path.resolve() for path in beside}
+    found = [path for path in _by_age(RUNS_FOLDER) if path.resolve() not in known][-count:]
+    if len(found) < count:
+        held = "no run" if count == 1 else f"fewer than {count + len(beside)} runs"
+        raise ScenarioError(
+            f"{RUNS_FOLDER} contains {held}; give the directory of a run, or create one with: "
+            "tclearn run quickstart"
+        )
+    runs = "run" if count == 1 else "runs"
+    say(f"using the newest {runs}: {command_line(map(str, found))}")
+    return found
+
+
+def newer_run_note(run: Path) -> list[str]:
+    """Return a note if a newer run has the same name with a number."""
+    place = run.absolute()
+    stem = re.sub(r"-\d+$", "", place.name)
+    alike = re.compile(rf"{re.escape(stem)}(-\d+)?")
+    found = [path for path in _by_age(place.parent) if alike.fullmatch(path.name)]
+    if place in found[:-1]:
+        newest = shell_word(os.path.relpath(found[-1]))
+        return [f"this was an older run; the newest of its name is {newest}"]
+    return []
+
+
+def numbered_run_note(run: Path, scenario: str) -> list[str]:
+    """Return a note if a run is not in the directory named after its scenario."""
+    if run != RUNS_FOLDER / scenario:
+        other, this = (shell_word(str(path)) for path in (RUNS_FOLDER / scenario, run))
+        return [f"{other} is another run; this is {this}"]
+    return []
+
+
+def _by_age(folder: Path) -> Sequence[Path]:
+    """The runs in a folder, oldest first, by the time of their summaries."""
+
+    def ages() -> Iterator[tuple[int, Path]]:
+        for path in folder.glob(f"*/{_SUMMARY_FILE}"):
+            yield path.stat().st_mtime_ns, path.parent
+
+    return [path for _, path in sorted(ages())]

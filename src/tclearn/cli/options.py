@@ -1,0 +1,84 @@
+"""Arguments and options that several commands share."""
+
+from contextlib import suppress
+from pathlib import Path
+from typing import Annotated, Literal
+
+import typer
+
+from tclearn.config.library import SCENARIOS, STUDIES
+
+from .newest import newest_run
+
+
+def complete_scenarios(incomplete: str) -> list[str]:
+    """Complete a scenario argument with library names and files."""
+    return [*_names(SCENARIOS, incomplete), *_files(incomplete)]
+
+
+def complete_studies(incomplete: str) -> list[str]:
+    """Complete a study argument with library names and files."""
+    return [*_names(STUDIES, incomplete), *_files(incomplete)]
+
+
+def _names(library: Path, incomplete: str) -> list[str]:
+    return sorted(path.stem for path in library.glob("*.yaml") if path.stem.startswith(incomplete))
+
+
+def _files(incomplete: str) -> list[str]:
+    """YAML files and folders with this prefix."""
+    folder, _, start = incomplete.rpartition("/")
+    place = Path(folder or ("/" if incomplete.startswith("/") else "."))
+    with suppress(OSError):
+        found = [path for path in place.iterdir() if path.name.startswith(start)]
+        before = incomplete[: len(incomplete) - len(start)]
+        return sorted(
+            f"{before}{path.name}{'/' if path.is_dir() else ''}"
+            for path in found
+            if path.suffix in (".yaml", ".yml") or (path.is_dir() and path.name[0] != ".")
+        )
+    return []
+
+
+ScenarioArgument = Annotated[
+    str,
+    typer.Argument(
+        metavar="SCENARIO",
+        help="A file, or a name from `tclearn list`.",
+        autocompletion=complete_scenarios,
+    ),
+]
+SetOption = Annotated[
+    list[str] | None,
+    typer.Option("--set", metavar="KEY=VALUE", help="Override a value: --set training.epochs=5."),
+]
+DataOption = Annotated[
+    Path | None,
+    typer.Option(metavar="FILE", help="The data file, if it has moved."),
+]
+RunArgument = Annotated[Path, typer.Argument(metavar="RUN", help="The directory of a run.")]
+NewestRunArgument = Annotated[
+    Path,
+    typer.Argument(
+        metavar="RUN",
+        help="The directory of a run; by default the newest in ./runs.",
+        default_factory=newest_run,
+        show_default=False,
+    ),
+]
+
+
+SeedOption = Annotated[str | None, typer.Option(metavar="N", help="Short for --set seed=N.")]
+QuietOption = Annotated[bool, typer.Option("--quiet", "-q", help="Print errors only.")]
+GenesisOption = Annotated[Path, typer.Option(help="The first segment of a replica that you trust.")]
+
+
+def with_seed(overrides: list[str] | None, seed: str | None) -> list[str]:
+    """Return the values of ``--set`` and ``--seed`` as one list."""
+    return [*(overrides or ()), *(() if seed is None else (f"seed={seed}",))]
+
+
+DecimalOption = Annotated[
+    Literal[".", ","] | None,
+    typer.Option(metavar="SIGN", help="The decimal separator, if the table is ambiguous."),
+]

@@ -1,0 +1,90 @@
+"""The one place that prints the result of a command: as text, or as JSON."""
+
+import json
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, redirect_stdout, suppress
+from typing import Any
+
+from rich.console import Console
+
+from tclearn.formatting.parts import Output
+from tclearn.formatting.terminal import write
+from tclearn.osutil.signals import say
+
+WIDTH_MIN = 40
+"""Characters of the narrowest table; in less, rich drops words."""
+
+
+class OutputError(Exception):
+    """The output of a command cannot be written."""
+
+
+class ReaderGone(Exception):  # noqa: N818 (the reader's choice, not a failure)
+    """The program that read stdout has closed the pipe."""
+
+
+class _Console(Console):
+    """A console that reports write errors on stdout and ignores those on stderr."""
+
+    def print(self, *objects: Any, **options: Any) -> None:
+        with suppress(OSError) if self.stderr else _stdout_flushed():
+            super().print(*objects, **options)
+
+    def on_broken_pipe(self) -> None:
+        raise  # the error that rich is handling; rich would exit with a status of its own
+
+
+def console(*, error: bool = False) -> Console:
+    """Return a console on stdout; on stderr if asked, or while stdout is reserved."""
+    terminal = _Console(stderr=error or sys.stdout is sys.stderr, highlight=False, soft_wrap=True)
+    terminal.width = max(terminal.width, WIDTH_MIN)
+    return terminal
+
+
+def show(output: Output, *, as_json: bool = False) -> int:
+    """Print the result of a command, and return its exit status.
+
+    Raises:
+        OutputError: stdout cannot be written.
+        ReaderGone: The pipe is closed.
+    """
+    if not as_json:
+        terminal = console()
+        for part in output.parts:
+            with _stdout_flushed():
+                write(terminal, part)
+    elif output.data is not None:
+        data = output.data() if callable(output.data) else output.data
+        with _stdout_flushed():
+            sys.stdout.write(json.dumps(data, indent=2) + "\n")
+    for note in output.notes:
+        say(note)
+    return output.status
+
+
+@contextmanager
+def _stdout_flushed() -> Iterator[None]:
+    try:
+        yield
+        sys.stdout.flush()
+    except BrokenPipeError:
+        raise ReaderGone("the reader of stdout has closed the pipe") from None
+    except OSError as error:
+        raise OutputError(f"cannot write to stdout: {error.strerror}") from None
+
+
+@contextmanager
+def stdout_reserved() -> Iterator[None]:
+    """Keep stdout free for JSON: send all output to stderr, including that of C libraries."""
+    sys.stdout.flush()
+    kept = os.dup(1)
+    os.dup2(2, 1)
+    try:
+        with redirect_stdout(sys.stderr):
+            yield
+    finally:
+        sys.stdout.flush()
+        os.dup2(kept, 1)
+        os.close(kept)

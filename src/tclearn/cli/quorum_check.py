@@ -1,0 +1,36 @@
+"""Checks quorum intersection before a run."""
+
+import time
+
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.quorums.analysis import Fbas, UndecidedError, disjoint_quorums
+from tclearn.crypto.keys.identity import natural
+from tclearn.formatting.humanize import first_of
+from tclearn.osutil.signals import say
+
+PATIENCE_S = 2.0
+"""The longest wait for the answer; after it, the run starts without one."""
+_NAMES_MAX = 6
+
+
+def warn_of_disjoint_quorums(scenario: Scenario) -> None:
+    """Warn, with an example, if two quorums are disjoint.
+
+    There is no warning if the scenario expects agreement to be violated.
+    """
+    if scenario.expect.agreement in ("violated", "any"):
+        return
+    until = time.monotonic() + PATIENCE_S
+    fbas = Fbas(declared_quorum_sets(scenario.protocol, scenario.founders))
+    try:
+        found = disjoint_quorums(fbas, lambda: time.monotonic() > until)
+    except UndecidedError:
+        return
+    if found is not None:
+        first, second = (f"{{{first_of(sorted(side, key=natural), _NAMES_MAX)}}}" for side in found)
+        say(
+            f"warning: {first} and {second} are disjoint quorums: they can decide differently "
+            "even if all hospitals are honest\nsee tclearn quorums, or expect: "
+            f"{{agreement: violated}}"
+        )

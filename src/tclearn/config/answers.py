@@ -1,0 +1,53 @@
+"""An expert's answer file: a table with the columns `height` and `rating`."""
+
+import re
+from pathlib import Path
+
+from tclearn.fl.errors import DataError
+from tclearn.fl.readers.delimited import read_delimited
+from tclearn.fl.readers.table import Table, in_form
+
+from .errors import shown
+from .units import PPM
+
+_HEIGHT = re.compile(r"([0-9]{1,9})(?:[.,]0)?")
+_RATING = re.compile(r"([0-9]*[.,]?[0-9]+(?:[eE]-[0-9]+)?)\s*(%?)")
+
+
+def read_answers(path: Path) -> dict[int, int]:
+    """Return ratings in millionths, by the height of the model; blank ratings are skipped.
+
+    Raises:
+        DataError: The file cannot be read, or a cell is invalid.
+    """
+    table = read_delimited(path, "")
+    answers: dict[int, int] = {}
+    pairs = zip(_cells(table, "height"), _cells(table, "rating"), strict=True)
+    for row, (height, rating) in enumerate(pairs):
+        if not rating:
+            continue
+        number = _HEIGHT.fullmatch(height)
+        if number is None:
+            expected = "expected the height of a model, as in tclearn ledger log"
+            raise DataError(f"{table.at(row, 'height')}: {expected}, found '{shown(height)}'")
+        value = _rating(rating, table.at(row, "rating"))
+        if answers.setdefault(int(number[1]), value) != value:
+            raise DataError(f"{table.at(row, 'rating')}: height {height} has two different ratings")
+    if not answers:
+        raise DataError(f"{path}: there is no rating")
+    return answers
+
+
+def _cells(table: Table, name: str) -> list[str]:
+    written = next((each for each in table.names if each.casefold() == name), name)
+    table.check(written, "column")
+    cells: list[str] = in_form(table.cells(written)).to_pylist()
+    return cells
+
+
+def _rating(text: str, place: str) -> int:
+    if found := _RATING.fullmatch(text):
+        value = float(found[1].replace(",", ".")) / (100 if found[2] else 1)
+        if value <= 1:
+            return round(value * PPM)
+    raise DataError(f"{place}: expected 0 to 1, such as 0.8 or 80 %, found '{shown(text)}'")

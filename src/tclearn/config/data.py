@@ -1,0 +1,295 @@
+"""Reads and checks the data of a scenario, and splits them among the hospitals.
+
+Error messages name the scenario's keys.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from hashlib import file_digest
+from typing import TYPE_CHECKING, Final
+
+from tclearn.fl.data import (
+    BySite,
+    Cohort,
+    Dataset,
+    Dirichlet,
+    Division,
+    Fitted,
+    Fractions,
+    Iid,
+    Partition,
+    Preparation,
+    Quantity,
+    breast_cancer,
+    check_apart,
+    check_rows,
+    cohort_of,
+    divide,
+    fitted_on,
+    zkfl_pq,
+)
+from tclearn.fl.data.ageing import ageing
+from tclearn.fl.data.arrivals import first_block
+from tclearn.fl.data.column_warnings import warnings_of
+from tclearn.fl.data.expert_sets import with_expert_sets
+from tclearn.fl.data.patient_ids import ids_in_tables
+from tclearn.fl.data.scanners import centred, low_dose, scanners
+from tclearn.fl.data.sources import read_described as files_described
+from tclearn.fl.data.spec import TableSpec
+from tclearn.fl.data.timeline import Timeline
+from tclearn.fl.errors import DataError, SplitError
+from tclearn.fl.planning.patients import dose_planning
+from tclearn.fl.readers.files import FILE_BYTES_MAX
+from tclearn.fl.watermarking.sealed_files import check_sealed
+
+from .checks import Path as YamlPath
+from .data_section import DataSection, LabelSection
+from .errors import MisfitError, ScenarioError
+from .rng import stream, stream_seed
+from .scenario import Scenario
+from .site_names import hospitals_of
+from .timeline import blocks_of, laid_out
+
+if TYPE_CHECKING:
+    from tclearn.fl.readers.table import Table
+
+_KEYS: Final[Mapping[str, YamlPath]] = {
+    "hospital_count": ("hospitals",),
+    "global_ppm": ("data", "global_fraction"),
+    "test_ppm": ("data", "test_fraction"),
+    "partition": ("data", "partition"),
+}
+"""The scenario's keys for those parameters of `fl.data.divide` that may need too many rows."""
+
+_OF_THE_DIVISION: Final = frozenset(
+    {"partition", "alpha", "wards", "prepare", "random_salts"}
+    | {f"{each}_fraction_ppm" for each in ("global", "test", "root", "local", "expert")}
+)
+"""The keys that do not affect reading."""
+
+
+_BY_NAME: Final[Mapping[str, Callable[..., Dataset]]] = {
+    "ageing": ageing,
+    "breast-cancer": breast_cancer,
+    "centred-lesions": centred,
+    "dose-planning": dose_planning,
+    "low-dose": low_dose,
+    "scanners": scanners,
+    "zkfl-pq": zkfl_pq,
+}
+"""The data sets of `data_section.DATA_SETS`."""
+
+_LAST_READ: Final[dict[tuple[object, ...], Dataset]] = {}
+"""A cache of one entry: a run needs its data to name hospitals, to warn and to train."""
+
+Read = Callable[[DataSection], Dataset]
+"""A function that reads the data of a section."""
+
+
+def read_data(data: DataSection) -> Dataset:
+    """Read a data set by its name, or the files that a scenario names.
+
+    Raises:
+        DataError: A file cannot be read, or a cell in it is invalid.
+        SealError: A file was changed since its signer sealed it.
+    """
+    key = _content_key(data)
+    if key is None:
+        return read_described(data)[0]
+    if (dataset := _LAST_READ.get(key)) is None:
+        _LAST_READ.clear()
+        dataset = _LAST_READ[key] = read_described(data)[0]
+    return dataset
+
+
+def _content_key(data: DataSection) -> tuple[object, ...] | None:
+    """Identify the data by the bytes of their files; None if they must be read every time."""
+    if not data.files or data.signer is not None:
+        return None
+    digests = []
+    for path in data.files.values():
+        try:
+            if not path.is_file() or path.stat().st_size > FILE_BYTES_MAX:
+                return None
+            with path.open("rb") as file:
+                digests.append(file_digest(file, "sha256").digest())
+        except OSError:
+            return None  # the reader reports it
+    return data.model_dump_json(exclude={*_OF_THE_DIVISION, "sha256"}), *digests
+
+
+def data_warnings(data: DataSection) -> list[str]:
+    """Return what was skipped in the files of a scenario, and names that may be misread."""
+    return [f"data: {each}" for each in warnings_of(read_data(data))] if data.files else []
+
+
+def drawn_data(data: DataSection, seed: int) -> Dataset:
+    """Read the data of one run: with `redraw`, those of its seed. Raises what `read_data` does."""
+    if data.redraw:
+        return _BY_NAME[str(data.source)](seed=stream_seed(seed, "redraw"))
+    return read_data(data)
+
+
+def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
+    """Read the data together with their source tables and column rules."""
+    if isinstance(data.source, str) and data.source in _BY_NAME:
+        return _BY_NAME[data.source](), (), None
+    if data.signer is not None and not data.digests:  # a stated digest makes the seal unnecessary
+        for file in data.files.values():
+            check_sealed(file, data.signer)
+    return files_described(data.files, spec_of(data))
+
+
+def remembering() -> Read:
+    """Return a reader that caches every data set."""
+    known: dict[str, Dataset] = {}
+
+    def read(data: DataSection) -> Dataset:
+        name = data.model_dump_json(exclude=set(_OF_THE_DIVISION))
+        if name not in known:
+            known[name] = read_data(data)
+        return known[name]
+
+    return read
+
+
+def check_data(scenario: Scenario, read: Read = read_data) -> None:
+    """Check that there are patients for every hospital, whatever the seed.
+
+    Raises:
+        DataError: The data cannot be read.
+        MisfitError: There are too few patients.
+    """
+    data = scenario.data
+    with _in_its_words():
+        check_rows(read(data), len(scenario.hospitals), _partition(data), fractions_of(data))
+
+
+def divided(scenario: Scenario, seed: int) -> Cohort:
+    """Read the data of a scenario and divide them over its hospitals.
+
+    If records arrive or are withdrawn, these are the data of the last round.
+
+    Raises:
+        DataError: They cannot be read or scaled.
+        MisfitError: There are too few patients.
+    """
+    if scenario.keeps_blocks:
+        return timeline_of(scenario, seed).cohort_at(scenario.rounds)
+    dataset = drawn_data(scenario.data, seed)
+    cohort = cohort_of(dataset, division_of(scenario, dataset, seed), _preparation(scenario.data))
+    if not scenario.data.expert_fraction_ppm:
+        return cohort
+    try:
+        return with_expert_sets(cohort, scenario.data.expert_fraction_ppm, stream(seed, "experts"))
+    except DataError as error:
+        raise MisfitError(("data", "expert_fraction"), str(error)) from None
+
+
+def timeline_of(scenario: Scenario, seed: int) -> Timeline:
+    """Read and divide the data of a scenario, with their arrivals and withdrawals."""
+    data, ids = scenario.data, None
+    if data.patient is None:
+        dataset = drawn_data(data, seed)
+    else:
+        dataset, tables, _ = read_described(data)
+        ids = ids_in_tables(tables, columns_of(data), data.patient)
+    division = division_of(scenario, dataset, seed)
+    return laid_out(scenario, dataset, division, ids, _preparation(data), seed)
+
+
+def fitted_by(scenario: Scenario, seed: int) -> Fitted:
+    """Return the preprocessing of a scenario's features; raises like `divided`."""
+    dataset = drawn_data(scenario.data, seed)
+    division = division_of(scenario, dataset, seed)
+    first = first_block(division, blocks_of(scenario, dataset, division, seed))
+    return fitted_on(dataset, first, _preparation(scenario.data))
+
+
+def _preparation(data: DataSection) -> Preparation:
+    prepare = data.prepare
+    return Preparation(prepare.fit, prepare.impute, prepare.indicators, prepare.scale)
+
+
+def division_of(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
+    """Divide a data set over the hospitals of a scenario, and check that nothing leaks.
+
+    Raises:
+        MisfitError: There are too few patients.
+    """
+    data = scenario.data
+    with _in_its_words():
+        found = divide(dataset, len(scenario.hospitals), _partition(data), fractions_of(data), seed)
+    check_apart(dataset, found)
+    if data.partition == "by-site":
+        with suppress(ScenarioError):  # hospitals need not be named after their sites
+            of_sites = hospitals_of(dataset.site_names, data.wards)
+            if set(of_sites) == set(scenario.hospitals):
+                order = [of_sites.index(hospital) for hospital in scenario.hospitals]
+                return replace(found, hospitals=tuple(found.hospitals[number] for number in order))
+    return found
+
+
+def spec_of(data: DataSection) -> TableSpec | None:
+    """Return the column rules of a scenario; None if its source needs none."""
+    return None if data.label is None and not data.merge else columns_of(data)
+
+
+def columns_of(data: DataSection) -> TableSpec:
+    """Return the column rules of a scenario, which may be empty."""
+    label = data.label
+    declared = label if isinstance(label, LabelSection) else None
+    arrival, dates = data.arrivals.column if data.arrivals else None, dict(data.columns.dates)
+    if arrival is not None:
+        dates.setdefault(arrival, "year-first")
+    return TableSpec(
+        label=declared.column if declared else str(label or ""),
+        positive=declared.positive if declared else (),
+        negative=declared.negative if declared else (),
+        site=data.site,
+        patient=data.patient,
+        missing=data.missing.values,
+        missing_where=data.missing.where,
+        drop_rows=data.missing.drop_rows,
+        drop=data.columns.drop,
+        categories=data.columns.categories,
+        limits=data.columns.limits,
+        units=data.columns.units,
+        dates=dates,
+        arrival=arrival,
+        merge=data.merge,
+        decimal=data.decimal,
+        encoding=data.encoding,
+    )
+
+
+def _partition(data: DataSection) -> Partition:
+    match data.partition, data.alpha:
+        case "dirichlet", float(alpha):
+            return Dirichlet(alpha)
+        case "quantity", float(alpha):
+            return Quantity(alpha)
+        case "by-site", _:
+            return BySite(data.wards)
+        case _:
+            return Iid()
+
+
+def fractions_of(data: DataSection) -> Fractions:
+    """Return the fraction of the data in each set."""
+    return Fractions(
+        data.global_fraction_ppm,
+        data.local_fraction_ppm,
+        data.test_fraction_ppm,
+        data.root_fraction_ppm,
+    )
+
+
+@contextmanager
+def _in_its_words() -> Iterator[None]:
+    try:
+        yield
+    except SplitError as error:
+        parameter, sentence = error.args
+        raise MisfitError(_KEYS[parameter], sentence) from None

@@ -1,0 +1,174 @@
+"""Describes data: a data dictionary, and a starter scenario for a bare table."""
+
+import re
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from tclearn.fl.data import Dataset, Fractions, hospital_count
+from tclearn.fl.data.dictionary import Dictionary, dictionary_of
+from tclearn.fl.data.sources import read_table
+from tclearn.fl.data.spec import TableSpec
+from tclearn.fl.readers.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, UNREAD_SUFFIXES, suffix_of
+
+from .data import columns_of, fractions_of, read_data, read_described
+from .data_section import of_no_kind
+from .errors import ScenarioError
+from .fields import NAME_PATTERN
+from .load import document_of, validated
+from .scenario import BY_SITE, Scenario
+from .site_names import hospitals_of
+from .yaml_loader import as_yaml
+
+if TYPE_CHECKING:
+    from tclearn.fl.readers.table import Table
+
+_LINE_CHARACTERS: Final = 88
+_UNKNOWN: Final = "?"
+"""A placeholder for the label until it is found."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class DataCheck:
+    """The description of a data set."""
+
+    dataset: Dataset
+    """The training data."""
+    dictionary: Dictionary
+    """Its columns."""
+    hospitals: Mapping[str, str]
+    """The hospital of each site, if sites are hospitals."""
+    first_scenario: str | None = None
+    """For a bare table, a scenario that trains on it; for a frame, the call that does. Empty if
+    there is no label to learn.
+    """
+    first_step: str = "A starter scenario; save it as a .yaml file, and run it:"
+    """Instructions for using that scenario."""
+
+
+def is_data_file(name: str) -> bool:
+    """Whether the path names a data file rather than a scenario."""
+    return suffix_of(Path(name)) in (*DATA_SUFFIXES, *UNREAD_SUFFIXES)
+
+
+def check_of_scenario(scenario: Scenario) -> DataCheck:
+    """Describe the data of a scenario.
+
+    Raises:
+        DataError: They cannot be read.
+    """
+    data = scenario.data
+    dataset, tables, spec = read_described(data)
+    by_site = data.partition == BY_SITE and data.wards == 1
+    hospitals = scenario.hospitals if by_site else ()
+    names: dict[str, str] = dict(zip(dataset.site_names, hospitals, strict=False))
+    with suppress(
+        ScenarioError
+    ):  # as in `division_of`: a hospital named after a site gets that site
+        own = dict(zip(dataset.site_names, hospitals_of(dataset.site_names, 1), strict=True))
+        names = own if set(own.values()) == set(names.values()) else names
+    return DataCheck(dataset, dictionary_of(dataset, tables, spec), names)
+
+
+def check_of_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
+    """Describe a data file without a scenario, given overrides such as ``data.label=outcome``.
+
+    Raises:
+        DataError: It cannot be read.
+        ScenarioError: An override is invalid.
+    """
+    path = Path(name)
+    if suffix_of(path) in UNREAD_SUFFIXES:
+        raise ScenarioError(of_no_kind(name))
+    document = document_of(
+        as_yaml({"scenario": "x", "data": {"source": name}}), name, Path(), overrides
+    )
+    is_table = suffix_of(path) in TABLE_SUFFIXES
+    section = document.tree["data"]
+    if is_table and isinstance(section, dict):
+        section.setdefault("label", _UNKNOWN)
+    data = validated(document).data
+    if not is_table:
+        dataset = read_data(data)
+        count = hospital_count(dataset, fractions_of(data))
+        first = _scenario(path.stem, count, {"source": name})
+        return DataCheck(dataset, dictionary_of(dataset), {}, first)
+    known = data if data.label != _UNKNOWN else data.model_copy(update={"label": None})
+    given = columns_of(known)
+    table = read_table(next(iter(data.files.values()), path), given)
+    return check_of_table(table, path.stem, given, fractions_of(data), name)[0]
+
+
+def check_of_table(
+    table: "Table", name: str, given: TableSpec, fractions: Fractions, source: str
+) -> tuple[DataCheck, TableSpec]:
+    """Describe a table with few known column rules, and return the proposed rules.
+
+    Args:
+        name: The name of the data set.
+        given: The known column rules.
+        source: The file name to put into the scenario.
+    """
+    from tclearn.fl.data.column_inference import proposed  # Arrow loads here
+
+    found = proposed(table, name, given, fractions)
+    described = dictionary_of(found.dataset, [table], found.spec)
+    described = replace(described, remarks=(*described.remarks, *found.remarks))
+    first = _scenario(name, found.hospital_count, {"source": source, **_said(found.spec)})
+    names: Mapping[str, str] = {}
+    if found.hospital_count is None:
+        try:
+            sites = found.dataset.site_names
+            names = dict(zip(sites, hospitals_of(sites, 1), strict=True))
+        except ScenarioError as error:
+            described = replace(described, remarks=(*described.remarks, str(error)))
+            first = _scenario(name, 2, {"source": source, **_said(found.spec)})
+    return DataCheck(found.dataset, described, names, first), found.spec
+
+
+def _said(spec: TableSpec) -> dict[str, Any]:
+    """Return the column rules as scenario keys, omitting empty ones."""
+    label: Any = spec.label
+    if spec.positive:
+        label = {"column": label, "positive": spec.positive, "negative": spec.negative}
+    missing = {"values": spec.missing, "where": spec.missing_where, "drop_rows": spec.drop_rows}
+    columns = {
+        "drop": spec.drop,
+        "categories": spec.categories,
+        "limits": spec.limits,
+        "units": spec.units,
+        "dates": spec.dates,
+    }
+    said = {
+        "label": label,
+        "site": spec.site,
+        "patient": spec.patient,
+        "missing": missing,
+        "columns": columns,
+        "merge": spec.merge,
+        "decimal": spec.decimal,
+        "encoding": spec.encoding,
+    }
+    return {key: value for key, each in said.items() if (value := _short(each))}
+
+
+def _short(value: Any) -> Any:
+    """Return a value in its YAML form, without empty entries."""
+    if isinstance(value, Mapping):
+        return {key: short for key, each in value.items() if (short := _short(each))}
+    return list(value) if isinstance(value, tuple) else value
+
+
+def _scenario(name: str, hospital_count: int | None, data: Mapping[str, Any]) -> str:
+    """Return a scenario that trains on the data; empty if there are too few patients."""
+    if hospital_count == 0:
+        return ""
+    plain = re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-")
+    tree = {
+        "scenario": plain if re.match(NAME_PATTERN, plain) else f"data-{plain}".rstrip("-")[:64],
+        "hospitals": BY_SITE if hospital_count is None else hospital_count,
+        "data": data,
+    }
+    return as_yaml(tree, width=_LINE_CHARACTERS, compact=True)

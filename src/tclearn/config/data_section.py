@@ -1,0 +1,310 @@
+"""The section `data` of a scenario file: source, columns and split."""
+
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Annotated, Any, Final, Literal, TypeAlias
+
+from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
+
+from tclearn.fl.readers.encodings import is_encoding
+from tclearn.fl.readers.rules import Order, Sign
+from tclearn.fl.readers.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, suffix_of
+
+from .arrival_section import ArrivalsSection
+from .fields import (
+    LINE_MAX,
+    PATH_MAX,
+    FractionPpm,
+    Line,
+    Listed,
+    PartPpm,
+    Section,
+    Sha256,
+    given,
+    kind_of,
+    refusal,
+)
+
+DATA_SETS: Final = (
+    "ageing",
+    "breast-cancer",
+    "centred-lesions",
+    "dose-planning",
+    "low-dose",
+    "scanners",
+    "zkfl-pq",
+)
+"""The built-in data sets; any other source is the path of one or more files."""
+
+REDRAWN: Final = ("centred-lesions", "low-dose", "scanners")
+"""The data sets that can be generated from any seed."""
+
+PLANNING: Final = "dose-planning"
+"""The data set whose patients are treated by a policy."""
+
+SITES_MAX: Final = 1000
+"""The most files of one scenario."""
+
+WORDS_MAX: Final = 10_000
+"""The most columns or values in one list."""
+
+
+def _word(value: object) -> object:
+    """Convert a number to the text of a cell: `-9` matches a cell that reads `-9`."""
+    if isinstance(value, (int, float)) and not isinstance(value, bool):
+        return str(value)
+    if isinstance(value, str):
+        return value
+    raise refusal(f"expected text or a number, found {kind_of(value)}; put it in quotes")
+
+
+def _several(value: object) -> object:
+    return value if isinstance(value, (list, tuple)) else [value]
+
+
+Word: TypeAlias = Annotated[
+    Line,
+    Field(max_length=LINE_MAX),
+    BeforeValidator(_word),
+    WithJsonSchema({"type": ["string", "number"]}),
+]
+Words: TypeAlias = Annotated[tuple[Word, ...], Listed, Field(max_length=WORDS_MAX)]
+OneOrMore: TypeAlias = Annotated[
+    Words,
+    BeforeValidator(_several),
+    WithJsonSchema({"type": ["string", "number", "array"]}),
+]
+Column: TypeAlias = Annotated[Line, Field(min_length=1, max_length=LINE_MAX)]
+Columns: TypeAlias = Annotated[tuple[Column, ...], Listed, Field(max_length=WORDS_MAX)]
+FilePath: TypeAlias = Annotated[Line, Field(min_length=1, max_length=PATH_MAX)]
+
+
+def _form(value: object) -> str:
+    return "(one)" if isinstance(value, str) else "(several)"
+
+
+class LabelSection(Section):
+    """A binary outcome made from the values of one column."""
+
+    column: Column
+    """The name of the column."""
+
+    positive: Annotated[Words, Field(min_length=1)]
+    """The values that count as `positive`."""
+
+    negative: Words = ()
+    """The values that count as `negative`; required if more than one value is not positive."""
+
+
+def _form_of_label(value: object) -> str:
+    return "(name)" if isinstance(value, str) else "(label)"
+
+
+class MissingSection(Section):
+    """Markers of missing values."""
+
+    values: Words = ()
+    """Markers in every column; `""` is an empty cell."""
+
+    where: Mapping[str, OneOrMore] = Field(default={})
+    """Markers in single columns, such as `{chol: 0}`."""
+
+    drop_rows: Columns = ()
+    """A row is dropped if one of these columns is missing: `[outcome]`."""
+
+
+class ColumnsSection(Section):
+    """Rules for columns that are not plain numeric features."""
+
+    drop: Columns = ()
+    """Columns to ignore."""
+
+    categories: Columns = ()
+    """Categorical columns, including numeric codes; they are one-hot encoded."""
+
+    limits: Columns = ()
+    """Columns in which `<0.1` is read as 0.1, and `>100` as 100."""
+
+    units: Mapping[str, Annotated[Line, Field(min_length=1, max_length=LINE_MAX)]] = Field(
+        default={}
+    )
+    """The unit that may follow a column's numbers: `{weight: kg}` reads `73.3 kg`."""
+
+    dates: Mapping[str, Order] = Field(default={})
+    """Date columns, read as days, each with its order: `year-first`, `day-first` or
+    `month-first`."""
+
+
+class PrepareSection(Section):
+    """Imputation and scaling of features."""
+
+    fit: Literal["global", "federated"] = "global"
+    """The source of the statistics: G, or counts and sums that the hospitals share."""
+
+    impute: Literal["median", "mean"] = "median"
+    """The replacement of a missing number; `federated` allows only `mean`."""
+
+    indicators: bool = True
+    """Whether to add an indicator column for each column with missing values."""
+
+    scale: bool = True
+    """Whether to standardise every feature to mean 0 and standard deviation 1."""
+
+
+class DataSection(Section):
+    """The data set and its partition."""
+
+    source: Annotated[
+        Annotated[FilePath, Tag("(one)")]
+        | Annotated[
+            Mapping[str, FilePath], Field(min_length=1, max_length=SITES_MAX), Tag("(several)")
+        ],
+        Discriminator(_form),
+    ] = "breast-cancer"
+    """The name of a built-in data set, the path of a file, or one path for each site."""
+
+    redraw: bool = False
+    """Whether `scanners`, `low-dose` or `centred-lesions` is generated anew from the seed, so that
+    the replications of a study are independent samples."""
+
+    label: (
+        Annotated[
+            Annotated[Column, Tag("(name)")] | Annotated[LabelSection, Tag("(label)")],
+            Discriminator(_form_of_label),
+        ]
+        | None
+    ) = None
+    """The outcome column, required for a table; a section also names the positive values."""
+
+    site: Column | None = None
+    """The column with the site of each row."""
+
+    patient: Column | None = None
+    """The column with the patient's id; all rows of a patient stay in one set."""
+
+    missing: MissingSection = Field(default_factory=MissingSection)
+    """Markers of missing values; an undeclared missing value is an error."""
+
+    columns: ColumnsSection = Field(default_factory=ColumnsSection)
+    """Columns that are not plain numeric features."""
+
+    decimal: Sign | None = None
+    """The decimal separator, if the table leaves it ambiguous."""
+
+    encoding: Annotated[Line, Field(min_length=1, max_length=LINE_MAX)] | None = None
+    """The encoding of text files that are not UTF-8, such as `cp1252`."""
+
+    merge: Mapping[str, Words] = Field(default={})
+    """Sites to merge into one hospital: `{north: [lille, ghent]}`."""
+
+    prepare: PrepareSection = Field(default_factory=PrepareSection)
+    """Imputation and scaling."""
+
+    sha256: (
+        Annotated[
+            Annotated[Sha256, Tag("(one)")] | Annotated[Mapping[str, Sha256], Tag("(several)")],
+            Discriminator(_form),
+        ]
+        | None
+    ) = None
+    """The SHA-256 that each file must have, in hexadecimal; a run records it."""
+
+    signer: Sha256 | None = None
+    """The public key from `tclearn data seal`; a file that changed after sealing is refused."""
+
+    partition: Literal["iid", "dirichlet", "quantity", "by-site"] = "iid"
+    """The split among hospitals: IID, label skew, quantity skew, or by site. A hospital that draws
+    fewer than ten patients gets more from the largest."""
+
+    alpha: Annotated[float, Field(ge=1e-3, le=1e6)] | None = None
+    """The concentration that `dirichlet` and `quantity` require: 0.1 is strongly skewed, 100 nearly
+    even."""
+
+    wards: Annotated[int, Field(ge=1, le=1000)] = 1
+    """With `by-site`, the number of hospitals into which each site is split at random."""
+
+    global_fraction_ppm: PartPpm = Field(default=given("20 %"), alias="global_fraction")
+    """The fraction of all patients in the validation set G that every hospital knows."""
+
+    test_fraction_ppm: FractionPpm = Field(default=given("20 %"), alias="test_fraction")
+    """The fraction of all patients in the test set T, which no hospital ever sees."""
+
+    root_fraction_ppm: FractionPpm = Field(default=given("0 %"), alias="root_fraction")
+    """The fraction of all patients in the shared training set of the rule `trust-root`."""
+
+    local_fraction_ppm: PartPpm = Field(default=given("25 %"), alias="local_fraction")
+    """The fraction of a hospital's patients in its validation set L; at least five."""
+
+    expert_fraction_ppm: FractionPpm = Field(default=given("0 %"), alias="expert_fraction")
+    """The fraction of a hospital's training patients that is set aside for its experts."""
+
+    arrivals: ArrivalsSection | None = None
+    """Records that arrive over the years; by default all exist from the start."""
+
+    random_salts: bool = False
+    """Whether hospitals draw the salts of their commitments to records from the operating system,
+    and destroy them after each round. Two runs then have different hashes. By default the salts
+    derive from the seed and the data."""
+
+    @property
+    def files(self) -> Mapping[str, Path]:
+        """The files by site; a single file has the empty site. Empty for a built-in data set."""
+        if isinstance(self.source, str):
+            return {"": Path(self.source)} if self.source.lower().endswith(DATA_SUFFIXES) else {}
+        return {site: Path(file) for site, file in self.source.items()}
+
+    @property
+    def digests(self) -> Mapping[str, str]:
+        """The stated SHA-256 of each file, by site as in `files`."""
+        if self.sha256 is None:
+            return {}
+        return {"": self.sha256} if isinstance(self.sha256, str) else self.sha256
+
+    def moved(self, files: Mapping[str, Path]) -> "DataSection":
+        """The same section with other paths."""
+        several = not isinstance(self.source, str)
+        places = {site: str(file) for site, file in files.items()}
+        return self.model_copy(update={"source": places if several else places[""]})
+
+
+def breaks_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Check that the source is known, and that column keys are used only with a table."""
+    if data.redraw and data.source not in REDRAWN:
+        yield ("data", "redraw"), f"needs a generated data set: {', '.join(REDRAWN)}"
+    files = data.files
+    if not files:
+        return
+    suffixes = set(map(suffix_of, files.values()))
+    for site, file in files.items():
+        if not str(file).lower().endswith(DATA_SUFFIXES):
+            yield ("data", "source", site), of_no_kind(str(file))
+    if data.encoding is not None and not is_encoding(data.encoding):
+        found = f"found '{data.encoding}'"
+        yield ("data", "encoding"), f"expected an encoding such as cp1252 or utf-16, {found}"
+    is_table = suffixes <= set(TABLE_SUFFIXES)
+    if is_table and data.label is None:
+        yield ("data", "label"), "missing; name the label column of the file"
+    if len(suffixes) > 1 and not is_table:
+        yield ("data", "source"), "expected files of one kind, found several"
+    if data.sha256 is not None and data.digests.keys() != files.keys():
+        yield ("data", "sha256"), "expected the SHA-256 of each file under its site, or none"
+
+
+def of_no_kind(file: str) -> str:
+    """The error message for an unsupported file type."""
+    ends = ", ".join(DATA_SUFFIXES)
+    return f"expected a file that ends in {ends}, found '{file}'; save it as .csv or .xlsx"
+
+
+def of_tables(data: DataSection) -> dict[str, Any]:
+    """The column keys that are set, with their values."""
+    said = {
+        "label": data.label,
+        "site": data.site,
+        "patient": data.patient,
+        "missing": data.missing if data.missing != MissingSection() else None,
+        "columns": data.columns if data.columns != ColumnsSection() else None,
+        "decimal": data.decimal,
+        "encoding": data.encoding,
+    }
+    return {key: value for key, value in said.items() if value is not None}

@@ -1,0 +1,130 @@
+"""Reads measured delays: one per line, or one column of a table.
+
+A bare number has the unit of the heading (`delay (s)`, `rtt_us`), or else milliseconds.
+"""
+
+import csv
+import re
+from collections.abc import Iterator, Sequence
+from itertools import takewhile
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from tclearn.fl.readers.missing_values import is_usual
+from tclearn.fl.text import formed
+
+from . import units
+from .document import read_file
+from .errors import ScenarioError, shown
+from .network import DELAYS_MAX
+
+DELAYS_SIZE_MAX: Final = 4 * 2**20
+"""The largest file of delays, in bytes."""
+
+_DELAY: Final = re.compile(r"delay|latenc|rtt|ping", re.IGNORECASE)
+_HAS_VALUE: Final = re.compile(r'(^|[,;\t])[" ]*[-+<>.]?\d')
+
+
+class _Line(NamedTuple):
+    number: int
+    text: str
+    comment: str
+
+
+def read_delays(path: Path) -> tuple[int, ...]:
+    """Return the delays of a file in microseconds; empty lines and ``#`` comments are skipped.
+
+    Raises:
+        ScenarioError: The file cannot be read, or a line contains no delay.
+    """
+    lines = list(_lines(read_file(path, str(path), DELAYS_SIZE_MAX)))
+    head = list(takewhile(lambda line: not _is_data(line.text), lines))
+    if len(head) == len(lines):  # no number at all: the first line is reported
+        head = []
+    rows = [line for line in lines[len(head) :] if line.text]
+    if not 1 <= len(rows) <= DELAYS_MAX:
+        found = "more" if rows else "0"
+        raise ScenarioError(f"{path}: expected 1 to {DELAYS_MAX} delays, found {found}")
+    layout, cells, delays = _Layout(), [], []
+    try:
+        for line in head:
+            layout = _with_heading(layout, line)
+        for line in rows:
+            cells.append(layout.cell(line.text))
+            delays.append(units.parse_delay(cells[-1], layout.unit))
+    except (ScenarioError, csv.Error) as error:
+        raise ScenarioError(f"{path}:{line.number}: {error}") from None
+    if any(re.search(r",\d+$", cell) for cell in cells):  # next to decimal commas
+        for line, cell in zip(rows, cells, strict=True):
+            if re.fullmatch(r"[1-9]\d{0,2}\.\d{3}", cell):
+                both = f"'{cell}' may be {cell} or {cell.replace('.', '')}"
+                raise ScenarioError(f"{path}:{line.number}: {both}; write it without the point")
+    return tuple(delays)
+
+
+class _Layout(NamedTuple):
+    """The layout of the data lines, as the heading defines it."""
+
+    names: Sequence[str] = ()
+    separator: str = ";"
+    unit: str = "ms"
+
+    @property
+    def column(self) -> int | None:
+        """The index of the delays; None if the names do not identify one."""
+        named = [index for index, name in enumerate(self.names) if name] or [0]
+        found = [index for index in named if len(named) == 1 or _DELAY.search(self.names[index])]
+        return found[0] if len(found) == 1 else None
+
+    def cell(self, text: str) -> str:
+        """Return the cell of a line that contains the delay."""
+        if self.column is None:
+            raise ScenarioError(
+                f"expected one column named delay, found {shown(', '.join(self.names))}"
+            )
+        if not self.names and "," in text:
+            raise ScenarioError(f"'{shown(text)}' may be one number or two; add a heading")
+        cells, width = _cells(text, self.separator), max(1, len(self.names))
+        if not self.column < len(cells) <= width:
+            raise ScenarioError(f"found {len(cells)} cells, expected {width}; check the heading")
+        if is_usual(cells[self.column]):
+            raise ScenarioError(f"the delay is missing ('{cells[self.column]}'); remove the line")
+        return cells[self.column]
+
+
+def _with_heading(layout: _Layout, line: _Line) -> _Layout:
+    """Apply a line above the data: a title, the column names, or a row of units."""
+    if not line.text:  # numpy.savetxt writes its header as a comment
+        unit = units.time_unit(units.split_unit(line.comment)[1])
+        return layout._replace(unit=unit) if unit and _DELAY.match(line.comment) else layout
+    separator = next((each for each in "\t;," if each in line.text), ";")
+    names = _cells(line.text, separator)
+    below_name = dict(enumerate(names)).get(layout.column or 0, "")
+    if unit := units.time_unit(below_name.strip("()[]")):
+        return layout._replace(names=layout.names or names, unit=unit)
+    if _DELAY.search("".join(layout.names)) and not _DELAY.search(line.text):
+        raise ScenarioError(f"expected a delay such as '50 ms', found '{shown(line.text)}'")
+    if len(names) == 2 and _DELAY.search(names[0]) and units.time_unit(names[1]):
+        names, separator = [line.text], ";"  # "delay, s"
+    layout = layout._replace(names=names, separator=separator)
+    stated = "" if layout.column is None else units.split_unit(names[layout.column])[1]
+    return layout._replace(unit=stated or layout.unit)
+
+
+def _is_data(text: str) -> bool:
+    return bool(text) and (is_usual(text) or bool(_HAS_VALUE.search(text)))
+
+
+def _cells(text: str, separator: str) -> list[str]:
+    return [formed(cell) for cell in next(csv.reader([text], delimiter=separator))]
+
+
+def _lines(content: str) -> Iterator[_Line]:
+    for number, line in enumerate(content.splitlines(), 1):
+        text, mark, comment = line.partition("#")
+        if comment.strip("# ") and is_usual(mark + comment.rstrip(",;")):
+            text, comment = line, ""  # a spreadsheet's #N/A is a missing value
+        if not text.startswith(("sep=", "```")):
+            yield _Line(
+                number, text.rstrip(",;\t ") if text.strip('",;\t ') else "", formed(comment)
+            )

@@ -1,0 +1,410 @@
+"""The YAML documents of scenarios and studies: locations, overrides and errors.
+
+An error is one sentence with the file (or override), line and YAML path, the expected and the found
+value, and a suggestion if a name is close.
+"""
+
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from copy import deepcopy
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from tclearn.fl.text import formed
+from tclearn.ledger.storage.durability import open_regular
+
+from .checks import Path as YamlPath
+from .error_messages import Grammar, default_at, sentences
+from .errors import MisfitError, ScenarioError, shown
+from .fields import kind_of
+from .plugin_refs import file_part
+from .withdrawals import without_ids
+from .yaml_loader import DEPTH_MAX, Tree, dotted, read_yaml
+
+DOCUMENT_SIZE_MAX: Final = 4 * 2**20
+"""The largest YAML file, in bytes."""
+
+ERRORS_MAX: Final = 10
+"""The most errors that are reported at once."""
+
+VERBATIM_KEYS: Final = frozenset({"arguments", "description"})
+"""Keys whose text is not normalised, because it is meant for user code or for readers."""
+
+OVERRIDES_MAX: Final = 1000
+"""The most overrides of one file."""
+
+
+@dataclass(frozen=True, slots=True)
+class Document:
+    """The values of a file and where each of them was written."""
+
+    file: str
+    """The name of the file in messages."""
+
+    tree: dict[str, Tree] = field(default_factory=dict)
+    """The values."""
+
+    lines: dict[YamlPath, int] = field(default_factory=dict)
+    """The line of each key and list entry, from 1."""
+
+    overrides: dict[YamlPath, str] = field(default_factory=dict)
+    """The overrides, such as ``--set a.b=v``, by the path of their value."""
+
+    replaced: "dict[str, Tree | None]" = field(default_factory=dict)
+    """The file's own value of each top-level key that is overridden; None if it has none."""
+
+    text: str = ""
+    """The file as its author wrote it."""
+
+    folder: Path = Path()
+    """The folder that paths in the file are relative to."""
+
+    @contextmanager
+    def locating(self) -> Iterator[None]:
+        """Prefix a `MisfitError` with the line or the override that its value came from."""
+        try:
+            yield
+        except MisfitError as error:
+            raise ScenarioError(f"{self.place(error.args[0])}: {error}") from None
+
+    def place(self, path: YamlPath) -> str:
+        """Return the line or override that set a value, or else its nearest ancestor."""
+        for end in range(len(path), -1, -1):
+            if path[:end] in self.overrides:
+                return self.overrides[path[:end]]
+            if path[:end] in self.lines:
+                return f"{self.file}:{self.lines[path[:end]]}"
+        return self.file
+
+    def line(self, path: YamlPath) -> int:
+        """Return the line for sorting; overrides come first."""
+        place, _, line = self.place(path).rpartition(":")
+        return int(line) if place == self.file else 0
+
+    def set_on_command_line(self, path: YamlPath) -> bool:
+        """Whether an override set this value or one of its ancestors."""
+        return self.place(path).startswith("--set ")
+
+
+def exists(path: Path) -> bool:
+    """Whether the path exists; False on errors such as an overlong name."""
+    try:
+        return path.exists()
+    except OSError:
+        return False
+
+
+def is_file(path: Path) -> bool:
+    """Whether the path is a regular file, not a folder, pipe or device."""
+    try:
+        return path.is_file()
+    except OSError:
+        return False
+
+
+def read_bytes(path: Path, name: str, size_max: int) -> bytes:
+    """Return the content of a file.
+
+    Raises:
+        ScenarioError: It cannot be read, or is larger than ``size_max`` bytes.
+    """
+    if path.is_dir():
+        raise ScenarioError(f"{name}: expected a file, found a directory")
+    try:
+        with open_regular(path) as file:
+            data = file.read(size_max + 1)
+    except OSError as error:
+        raise ScenarioError(f"{name}: cannot be read: {error.strerror}") from None
+    if len(data) > size_max:
+        raise ScenarioError(f"{name}: expected at most {size_max} bytes, found more")
+    return data
+
+
+def read_file(path: Path, name: str, size_max: int = DOCUMENT_SIZE_MAX) -> str:
+    """Return the text of a file.
+
+    Raises:
+        ScenarioError: It cannot be read, is too large, or is not text.
+    """
+    data = read_bytes(path, name, size_max)
+    is_utf16 = data.startswith((BOM_UTF16_LE, BOM_UTF16_BE))  # as PowerShell and Notepad write
+    try:
+        return data.decode("utf-16" if is_utf16 else "utf-8-sig")
+    except UnicodeDecodeError as error:
+        line = data.count(b"\n", 0, error.start) + 1
+        raise ScenarioError(f"{name}:{line}: expected UTF-8 text, found other bytes") from None
+
+
+def read_document(text: str, name: str, what: str, folder: Path = Path()) -> Document:
+    """Parse YAML. Messages call the text `name`, and expect `what` as its first key.
+
+    Raises:
+        ScenarioError: The text is not YAML, or not a mapping.
+    """
+    document = Document(name, text=text, folder=folder)
+    tree = read_yaml(text, lambda line: f"{name}:{line}", document.lines)
+    if tree is None:
+        raise ScenarioError(f"{name}: expected a {what}, found nothing; begin with '{what}: …'")
+    if not isinstance(tree, dict):
+        raise ScenarioError(
+            f"{name}: expected keys and values such as '{what}: …', found {kind_of(tree)}"
+        )
+    document.tree.update(tree)
+    return document
+
+
+def _no_dots(_: YamlPath) -> bool:
+    return False
+
+
+def override(
+    document: Document,
+    given: Sequence[str],
+    grammar: Grammar,
+    example: str,
+    has_dots: Callable[[YamlPath], bool] = _no_dots,
+) -> None:
+    """Apply command-line overrides; missing parent sections are created from the defaults.
+
+    Args:
+        given: Settings such as ``protocol.rule=majority``, with the value in YAML.
+        grammar: The JSON Schema, which knows the defaults.
+        example: A sample setting for error messages.
+        has_dots: Whether the keys of the mapping at a path are dotted paths, as in a sweep.
+
+    Raises:
+        ScenarioError: A setting is malformed, or its path cannot be set.
+    """
+    if len(given) > OVERRIDES_MAX:
+        raise ScenarioError(f"--set: expected at most {OVERRIDES_MAX}, found {len(given)}")
+    for setting in given:
+        key, equals, text = setting.partition("=")
+        key, text = formed(key), '","' if text.strip() == "," else text.lstrip("\u00a0")
+        place = f"--set {shown(without_ids(setting))}"
+        if not (key and equals):
+            raise ScenarioError(f"{place}: expected a path and a value, such as {example}")
+        value = read_yaml(text, lambda _, place=place: place, {})  # type: ignore[misc]  # a default binds it now
+        if value is None:
+            raise ScenarioError(f"{place}: {key}: no value; give one")
+        if key in grammar["properties"]:
+            document.replaced.setdefault(key, document.tree.get(key))
+        put(document, key, value, place, grammar, has_dots)
+
+
+def put(
+    document: Document,
+    key: str,
+    value: Tree,
+    place: str,
+    grammar: Grammar,
+    has_dots: Callable[[YamlPath], bool] = _no_dots,
+) -> None:
+    """Set one value at a dotted path, like `override`; messages name `place` as its origin.
+
+    Raises:
+        ScenarioError: The path cannot be set.
+    """
+    _Setter(document, grammar, has_dots, place).set(key, value)
+
+
+class _Setter:
+    """Walks down a document to set one value."""
+
+    def __init__(
+        self,
+        document: Document,
+        grammar: Grammar,
+        has_dots: Callable[[YamlPath], bool],
+        place: str,
+    ) -> None:
+        self._document = document
+        self._grammar = grammar
+        self._has_dots = has_dots
+        self._place = place
+
+    def set(self, key: str, value: Tree) -> None:
+        """Set a value at a dotted path."""
+        container: Tree = self._document.tree
+        path: YamlPath = ()
+        rest = key.split(".", DEPTH_MAX)
+        while True:
+            step, rest = self._first(container, path, rest)
+            if not rest:
+                break
+            path, container = self._step(container, (*path, step))
+        if isinstance(container, list):
+            index = self._index(container, path, step)
+            path, container[index] = (*path, index), value
+        elif isinstance(container, dict):
+            path = (*path, step)
+            container[step] = value
+        else:
+            raise self._no_container(container, path)
+        for below in [known for known in self._document.lines if known[: len(path)] == path]:
+            del self._document.lines[below]
+        self._document.overrides[path] = self._place
+
+    def _first(self, container: Tree, path: YamlPath, rest: list[str]) -> tuple[str, list[str]]:
+        """Return the next step and the rest; among dotted keys the longest existing one wins."""
+        if isinstance(container, dict) and self._has_dots(path):
+            for end in range(len(rest), 0, -1):
+                if ".".join(rest[:end]) in container:
+                    return ".".join(rest[:end]), rest[end:]
+            return ".".join(rest), []
+        return rest[0], rest[1:]
+
+    def _step(self, container: Tree, path: YamlPath) -> tuple[YamlPath, Tree]:
+        """Go one key or index down, to the last step of a path."""
+        *above, step = path
+        if isinstance(container, list):
+            index = self._index(container, tuple(above), str(step))
+            return (*above, index), container[index]
+        if not isinstance(container, dict):
+            raise self._no_container(container, tuple(above))
+        key = str(step)
+        if key not in container:
+            default = default_at(path, self._grammar)
+            container[key] = deepcopy(default) if isinstance(default, (dict, list)) else {}
+            self._document.overrides[path] = self._place
+        return path, container[key]
+
+    def _index(self, entries: list[Tree], path: YamlPath, step: str) -> int:
+        where = f"{self._place}: {dotted(path)}"
+        if not entries:
+            raise ScenarioError(f"{where}: the list is empty; it has no entry to set")
+        if not (step.isascii() and step.isdigit() and len(step) < 10 and int(step) < len(entries)):
+            wanted = f"an index from 0 to {len(entries) - 1}"
+            raise ScenarioError(f"{where}: expected {wanted}, found '{step}'")
+        return int(step)
+
+    def _no_container(self, found: Tree, path: YamlPath) -> ScenarioError:
+        return ScenarioError(
+            f"{self._place}: {dotted(path)}: expected a mapping or a list, found {kind_of(found)}"
+        )
+
+
+def anchor(document: Document, files: Mapping[YamlPath, tuple[str, ...]], folder: Path) -> None:
+    """Make the paths of files absolute, and normalise all other text.
+
+    Args:
+        files: The fields that may contain the path of a file, each with its suffixes.
+        folder: The base of paths in the file; paths in overrides use the working directory.
+
+    Raises:
+        ScenarioError: The name of a parent folder is not printable text.
+    """
+    for pattern, suffixes in files.items():
+        for path in matches(document.tree, pattern):
+            section: Any = at(document.tree, path[:-1])
+            value = section[path[-1]]
+            file, name = file_part(value) if isinstance(value, str) else ("", "")
+            if file.lower().endswith(suffixes):
+                base = Path() if document.set_on_command_line(path) else folder
+                found = str(_located(base, file))
+                if value.isprintable() and not found.isprintable():
+                    raise ScenarioError(
+                        f"{document.place(path)}: {dotted(path)}: the name of its folder is not "
+                        f"printable text: {shown(str(Path(found).parent))}; rename the folder"
+                    )
+                section[path[-1]] = found + name
+    for key, value in document.tree.items():
+        document.tree[key] = _formed(key, value)
+
+
+def _located(folder: Path, value: str) -> Path:
+    """Resolve a path: expand `~`, and match names that store `é` as two characters."""
+    path = (folder / (Path(value).expanduser() if value.startswith("~/") else value)).absolute()
+    if value.isascii() or exists(path):
+        return path
+    there = Path(path.anchor)
+    for part in path.parts[1:]:
+        if not exists(there / part):
+            with suppress(OSError):
+                alike = (each.name for each in there.iterdir() if formed(each.name) == formed(part))
+                part = next(alike, part)
+        there /= part
+    return there
+
+
+def _formed(key: object, value: Tree) -> Tree:
+    """Normalise the text in a value, except paths and the keys in `VERBATIM_KEYS`."""
+    if key in VERBATIM_KEYS:
+        return value
+    if isinstance(value, dict):
+        return {name: _formed(name, each) for name, each in value.items()}
+    if isinstance(value, list):
+        return [_formed(key, each) for each in value]
+    return formed(value) if isinstance(value, str) and not value.startswith("/") else value
+
+
+def keep_places(document: Document, section: str, origins: Sequence[int]) -> None:
+    """Update the line numbers of a rebuilt list; `origins` has each entry's former index."""
+    for places in (document.lines, document.overrides):
+        _move(places, section, origins)
+
+
+def _move(places: dict[YamlPath, Any], section: str, origins: Sequence[int]) -> None:
+    below: dict[object, dict[YamlPath, Any]] = {}
+    for path in [path for path in places if path[:1] == (section,) and len(path) > 1]:
+        below.setdefault(path[1], {})[path[2:]] = places.pop(path)
+    for index, origin in enumerate(origins):
+        places.update({(section, index, *rest): at for rest, at in below.get(origin, {}).items()})
+
+
+def matches(tree: Any, pattern: YamlPath) -> Iterator[YamlPath]:
+    """Yield the paths of a tree that follow a pattern, in which ``*`` is any entry."""
+    if not pattern:
+        yield ()
+        return
+    step, *below = pattern
+    if isinstance(tree, dict):
+        steps: Sequence[str | int] = list(tree) if step == "*" else [step] if step in tree else []
+    elif isinstance(tree, (list, tuple)):
+        indices = range(len(tree))
+        steps = indices if step == "*" else [i for i in indices if i == step]
+    else:
+        return
+    for taken in steps:
+        for path in matches(tree[taken], tuple(below)):
+            yield (taken, *path)
+
+
+def at(tree: Any, path: YamlPath) -> Any:
+    """Return the value at a path."""
+    for step in path:
+        tree = tree[step]
+    return tree
+
+
+def report(document: Document, error: ValidationError, grammar: Grammar) -> str:
+    """Format the errors of a document, in the order of their lines."""
+    found = sorted(sentences(error, grammar), key=lambda item: document.line(item[0]))
+    lines = [
+        f"{document.place(path)}: {dotted(path)}: {sentence}"
+        for path, sentence in found[:ERRORS_MAX]
+    ]
+    if len(found) > ERRORS_MAX:
+        lines.append(f"{document.file}: {len(found) - ERRORS_MAX} more")
+    return "\n".join(lines)
+
+
+def without_none(value: Any) -> Any:
+    """Remove None values recursively."""
+    if isinstance(value, dict):
+        return {key: without_none(item) for key, item in value.items() if item is not None}
+    if isinstance(value, list):
+        return [without_none(item) for item in value if item is not None]
+    return value
+
+
+def canonical(value: Any) -> Any:
+    """Replace floats by their shortest round-trip decimal; no float enters a digest."""
+    if isinstance(value, dict):
+        return {key: canonical(item) for key, item in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [canonical(item) for item in value]
+    return repr(value + 0.0) if isinstance(value, float) else value

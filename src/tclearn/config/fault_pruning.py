@@ -1,0 +1,177 @@
+"""Drops faults that command-line overrides of the rounds or hospitals put out of range.
+
+`--set rounds=3` may end a run before its attack, and `--set hospitals=3` may remove the attacker.
+An invariant that is expected to be violated may then hold. A file that contradicts itself is
+refused.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from copy import deepcopy
+from dataclasses import replace
+from typing import Any, Final, TypeAlias
+from warnings import warn
+
+from pydantic import ValidationError
+
+from .checks import Path as YamlPath
+from .document import Document, at, keep_places
+from .error_messages import Grammar, sentences
+from .errors import LeftOutWarning, shown
+from .scenario import Scenario
+from .tags import hospitals_of, name_positions, name_tagged
+from .yaml_loader import Tree
+
+_SIZES: Final = ("rounds", "hospitals")
+_SECTIONS: Final = ("faults", "notices", "withdraw")
+
+_ROUNDS: Final[int] = Scenario.model_fields["rounds"].default
+"""The default number of rounds."""
+
+_NAMED_MAX: Final = 3
+"""The most dropped entries that a warning names; the others are counted."""
+
+_Wrong: TypeAlias = Mapping[YamlPath, Collection[YamlPath]]
+"""The paths with errors in each entry of a section."""
+
+
+def fitted(document: Document, grammar: Grammar) -> Scenario:
+    """Check a document, after resolving selectors and dropping what overrides have cut off.
+
+    Raises:
+        ScenarioError: A selector names a tag that no hospital has.
+        ValidationError: The scenario has another error.
+    """
+    if isinstance(single := document.tree.get("withdraw"), dict):
+        document.tree["withdraw"] = [single]
+    whole = _as_in_file(document)
+    _name_hospitals(document)
+    if _is_smaller(document):
+        _expect_less(document)
+    left_out: list[str] = []
+    while True:
+        try:
+            scenario = Scenario.model_validate(document.tree)
+        except ValidationError as error:
+            wrong = _beyond(document, whole, error, grammar)
+            if not wrong:
+                raise
+            entries = sorted(_shortened(document, wrong), key=lambda entry: (entry[0], entry[1]))
+            left_out += [_described(document, entry) for entry in entries]
+            _remove(document, entries)
+        else:
+            break
+    if left_out:
+        _tell(document, left_out)
+    return scenario
+
+
+def _changed(document: Document) -> Sequence[str]:
+    return [key for key in _SIZES if key in document.replaced]
+
+
+def _is_smaller(document: Document) -> bool:
+    """Whether the command line has made a run shorter, or removed hospitals."""
+    return any(
+        _size(key, document.tree.get(key)) < _size(key, document.replaced[key])
+        for key in _changed(document)
+    )
+
+
+def _size(key: str, value: "Tree | None") -> int:
+    if key == "hospitals":
+        return len(hospitals_of(value))
+    return value if isinstance(value, int) else _ROUNDS
+
+
+def _expect_less(document: Document) -> None:
+    """Expect any status where the file expects a violated or undecided invariant."""
+    found = document.tree.get("expect")
+    if isinstance(found, dict):
+        document.tree["expect"] = {
+            invariant: verdict
+            if verdict not in ("violated", "undecided")
+            or document.set_on_command_line(("expect", invariant))
+            else "any"
+            for invariant, verdict in found.items()
+        }
+
+
+def _name_hospitals(document: Document) -> None:
+    name_positions(document)
+    name_tagged(document)
+
+
+def _as_in_file(document: Document) -> Document:
+    """The same document with the file's own rounds and hospitals."""
+    if not _changed(document):
+        return document
+    tree = {key: value for key, value in document.tree.items() if key not in document.replaced}
+    tree |= {key: value for key, value in document.replaced.items() if value is not None}
+    return replace(document, tree=deepcopy(tree), replaced={})
+
+
+def _beyond(
+    document: Document, whole: Document, error: ValidationError, grammar: Grammar
+) -> _Wrong:
+    """The errors caused by an overridden size; empty if there are other errors too."""
+    wrong = _by_entry(error, grammar)
+    if (
+        not _changed(document)
+        or any(section not in _SECTIONS for section, *_ in wrong)
+        or any(
+            document.set_on_command_line((*entry, *path))
+            for entry, paths in wrong.items()
+            for path in paths
+        )
+        or wrong.keys() & _wrong_in_file(whole, grammar).keys()
+    ):
+        return {}
+    return wrong
+
+
+def _by_entry(error: ValidationError, grammar: Grammar) -> _Wrong:
+    found: dict[YamlPath, set[YamlPath]] = {}
+    for path, _ in sentences(error, grammar):
+        found.setdefault(path[:2], set()).add(path[2:])
+    return found
+
+
+def _wrong_in_file(whole: Document, grammar: Grammar) -> _Wrong:
+    """The errors that the file has without overrides."""
+    _name_hospitals(whole)
+    try:
+        Scenario.model_validate(whole.tree)
+    except ValidationError as error:
+        return _by_entry(error, grammar)
+    return {}
+
+
+def _shortened(document: Document, wrong: _Wrong) -> Iterator[YamlPath]:
+    """Let entries that only end too late last until the end of the run; yield the others."""
+    for entry, paths in wrong.items():
+        if paths == {("until_round",)}:
+            del at(document.tree, entry)["until_round"]
+        else:
+            yield entry
+
+
+def _described(document: Document, entry: YamlPath) -> str:
+    found: Any = at(document.tree, entry)
+    words = [shown(str(found[key])) for key in ("kind", "hospital") if key in found]
+    words = words if "kind" in found else [str(entry[0]), *words]
+    return f"{' of '.join(words)} ({document.place(entry)})"
+
+
+def _remove(document: Document, beyond: Collection[YamlPath]) -> None:
+    for section in {str(section) for section, *_ in beyond}:
+        entries: Any = document.tree[section]
+        kept = [index for index in range(len(entries)) if (section, index) not in beyond]
+        document.tree[section] = [entries[index] for index in kept]
+        keep_places(document, section, kept)
+
+
+def _tell(document: Document, left_out: Sequence[str]) -> None:
+    settings = " and ".join(document.overrides[key,] for key in _changed(document))
+    more = [f"{len(left_out) - _NAMED_MAX} more"] if len(left_out) > _NAMED_MAX else []
+    names = ", ".join([*left_out[:_NAMED_MAX], *more])
+    warn(f"{settings} drops {names}", LeftOutWarning, stacklevel=2)

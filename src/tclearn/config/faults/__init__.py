@@ -1,0 +1,120 @@
+"""The faults of a scenario. A new one is a subclass of `base.BaseFault`, listed in `Fault`."""
+
+from collections.abc import Mapping
+from typing import Annotated, TypeAlias
+
+from pydantic import BeforeValidator, Field
+
+from ..plugin_refs import is_own
+from .base import Delivery, hospital_of, twin_of
+from .byzantine import (
+    LIARS,
+    SAID,
+    Bias,
+    Collude,
+    Equivocate,
+    Frame,
+    Miscount,
+    Mutate,
+    OwnLie,
+    Slices,
+    Split,
+    StatementKind,
+    Twin,
+)
+from .consent import IgnoreConsent
+from .outages import Crash, Delay, Firewall, Partition, Silence
+from .poisoning import (
+    ALittle,
+    Attack,
+    Backdoor,
+    Gaussian,
+    InnerProduct,
+    LabelFlip,
+    Mimic,
+    MinMax,
+    MissedClass,
+    NotANumber,
+    OwnAttack,
+    Poison,
+    Scaling,
+    Scanner,
+    SignFlip,
+    Within,
+)
+
+__all__ = [
+    "LIARS",
+    "SAID",
+    "ALittle",
+    "Attack",
+    "Backdoor",
+    "Bias",
+    "Collude",
+    "Crash",
+    "Delay",
+    "Delivery",
+    "Equivocate",
+    "Fault",
+    "Firewall",
+    "Frame",
+    "Gaussian",
+    "IgnoreConsent",
+    "InnerProduct",
+    "LabelFlip",
+    "Mimic",
+    "MinMax",
+    "Miscount",
+    "MissedClass",
+    "Mutate",
+    "NotANumber",
+    "OwnAttack",
+    "OwnLie",
+    "Partition",
+    "Poison",
+    "Scaling",
+    "Scanner",
+    "SignFlip",
+    "Silence",
+    "Slices",
+    "Split",
+    "StatementKind",
+    "Twin",
+    "Within",
+    "base",
+    "equivocation",
+    "hospital_of",
+    "mutation",
+    "twin_of",
+]
+
+
+def _with_own(said: object) -> object:
+    """Accept the path of a user's file instead of the name of an attack or a fault."""
+    for key in ("attack", "kind"):
+        if isinstance(said, Mapping) and is_own(str(said.get(key, ""))):
+            return {**said, key: "own", "file": said[key]}
+    return said
+
+
+Fault: TypeAlias = Annotated[
+    Attack
+    | Twin
+    | Partition
+    | Firewall
+    | Delay
+    | Crash
+    | Silence
+    | Equivocate
+    | Slices
+    | Bias
+    | Collude
+    | Frame
+    | IgnoreConsent
+    | Miscount
+    | Mutate
+    | OwnLie
+    | Split,
+    Field(discriminator="kind"),
+    BeforeValidator(_with_own),
+]

@@ -1,0 +1,345 @@
+"""Byzantine faults. The node follows the protocol; `adversaries` applies the faults around it."""
+# ruff: noqa: D102 (overrides are described in BaseFault)
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Annotated, Final, Literal, TypeAlias, get_args
+
+from pydantic import AfterValidator, Field, WithJsonSchema
+
+from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
+from tclearn.consensus.statements import (
+    Confirm,
+    Externalized,
+    Nominate,
+    Prepare,
+    Statement,
+    Verdict,
+    kind_of,
+    statement_body,
+)
+from tclearn.crypto.digest import digest
+from tclearn.crypto.keys.identity import NodeId
+
+from ..checks import Break, known_as, unknown_hospital
+from ..errors import shown, suggestion
+from ..fields import (
+    FractionPpm,
+    Line,
+    Listed,
+    Round,
+    given,
+)
+from ..plugin_refs import checked_reference, is_own
+from ..plugins import own
+from ..units import PPM
+from .base import BaseFault, Delivery, FaultContext, distinct_names, hospital_of
+from .equivocation import equivocated
+from .mutation import ANY_FIELD, MUTABLE_FIELDS, mutated
+from .outages import Partition
+
+LIARS_MAX: Final = 1000
+"""The most hospitals that one fault names."""
+
+
+StatementKind: TypeAlias = Literal[
+    "proposal",
+    "vote",
+    "nominate",
+    "prepare",
+    "confirm",
+    "externalize",
+    "pre-prepare",
+    "view-prepare",
+    "view-commit",
+    "view-change",
+    "new-view",
+]
+"""The kinds of statement that can be equivocated separately."""
+
+
+SAID: Final = ("statement", "verdict", *get_args(StatementKind))
+"""The targets of equivocation: every statement, verdicts, or one kind."""
+
+
+What: TypeAlias = Annotated[
+    str,
+    Field(min_length=1, max_length=64),
+    WithJsonSchema({"anyOf": [{"enum": list(SAID)}, {"type": "string", "maxLength": 64}]}),
+]
+"""One of those, or a phase of a custom protocol."""
+
+
+_Hospitals = Annotated[tuple[NodeId, ...], Listed, Field(max_length=LIARS_MAX)]
+
+
+class Twin(BaseFault):
+    """A second, unmodified node under the same key."""
+
+    byzantine = once = True
+
+    kind: Literal["twin"]
+    """A second, unmodified node runs with the hospital's key; a partition can separate the two."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+
+class Equivocate(BaseFault):
+    """A hospital sends contradictory messages to the two halves of its peers."""
+
+    byzantine = once = True
+    stage = 0
+    by_halves = True
+
+    kind: Literal["equivocate"]
+    """The hospital sends contradictory messages to the two halves of its peers, sorted by name."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    what: What = "statement"
+    """The contradictory messages: `verdict`, every other `statement`, or one kind or phase such as
+    `vote`."""
+
+    from_round: Round = 1
+    """The first round of the fault."""
+
+    until_round: Round | None = None
+    """The last round of the fault; by default the last of the run."""
+
+    def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
+        kinds = (kind_of(statement), "" if isinstance(statement, Verdict) else "statement")
+        if delivery.second_half and self.what in kinds:
+            return equivocated(delivery.original, delivery.values)
+        return statement
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        if self.what not in SAID and not is_own(run.protocol):
+            advice = suggestion(self.what, SAID)
+            wanted = f"expected one of {', '.join(SAID)}, found '{shown(self.what)}'"
+            yield ("what",), wanted + advice
+
+
+class Slices(BaseFault):
+    """A hospital announces a false quorum set."""
+
+    byzantine = once = True
+    stage = 1
+
+    kind: Literal["slices"]
+    """The hospital announces a false quorum set; only SCP uses such announcements."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    threshold: Annotated[int, Field(ge=1)] = 1
+    """The announced threshold."""
+
+    validators: _Hospitals = ()
+    """The announced validators; by default the hospital alone."""
+
+    to: _Hospitals = ()
+    """The hospitals that receive the lie. By default all do, and the hospital also acts on it."""
+
+    def claimed(self, receiver: str) -> QuorumSet | None:
+        """Return the false quorum set for a receiver; None if it gets the true one."""
+        if self.to and hospital_of(receiver) not in self.to:
+            return None
+        return QuorumSet(self.threshold, tuple(sorted(self.validators or (self.hospital,))))
+
+    def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
+        claimed = self.claimed(delivery.receiver)
+        if claimed and isinstance(statement, Nominate | Prepare | Confirm | Externalized):
+            return replace(statement, quorum_set=quorum_set_digest(claimed))
+        return statement
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        yield from distinct_names("validators", self.validators, run.hospitals)
+        yield from distinct_names("to", self.to, run.hospitals)
+        if self.threshold > (entries := max(1, len(self.validators))):
+            wanted = f"expected a threshold from 1 to {entries} (its number of entries)"
+            yield ("threshold",), f"{wanted}, found {self.threshold}"
+
+
+class Bias(BaseFault):
+    """A hospital votes without validating."""
+
+    byzantine = once = True
+
+    kind: Literal["bias"]
+    """The hospital gives the same verdict on every candidate."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    verdict: Literal["accept", "reject"]
+    """The verdict on every candidate."""
+
+
+class Collude(BaseFault):
+    """Some hospitals accept each other's candidates."""
+
+    byzantine = True
+
+    kind: Literal["collude"]
+    """The hospitals accept each other's candidates, and cover for each other in disputes."""
+
+    hospitals: Annotated[tuple[NodeId, ...], Listed, Field(min_length=1, max_length=LIARS_MAX)]
+    """The colluding hospitals."""
+
+    @property
+    def subjects(self) -> tuple[NodeId, ...]:
+        return self.hospitals
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        return distinct_names("hospitals", self.hospitals, run.hospitals)
+
+
+class Frame(BaseFault):
+    """A leader blames another hospital for a bad model."""
+
+    byzantine = once = True
+    requires = (("kind", "fedavg"), ("kind", "plaintext updates"))
+
+    kind: Literal["frame"]
+    """As the leader of a `fedavg` round, the hospital proposes a useless model with only the
+    victim's signed update."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    victim: NodeId
+    """The framed hospital."""
+
+    from_round: Round = 1
+    """The first round of the fault."""
+
+    until_round: Round | None = None
+    """The last round of the fault; by default the last of the run."""
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        yield from unknown_hospital(("victim",), self.victim, run.hospitals)
+        if self.victim == self.hospital:
+            yield ("victim",), "expected a hospital other than the attacker"
+
+
+class Miscount(BaseFault):
+    """A hospital corrupts the sums of secure aggregation."""
+
+    byzantine = once = True
+    requires = (("kind", "secure aggregation"),)
+
+    kind: Literal["miscount"]
+    """With `masking`, the hospital as leader signs a sum that is off by one. With threshold
+    encryption it sends false decryption shares."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    from_round: Round = 1
+    """The first round of the fault."""
+
+    until_round: Round | None = None
+    """The last round of the fault; by default the last of the run."""
+
+
+class Mutate(BaseFault):
+    """A hospital changes one field of some messages, and signs them (ByzzFuzz)."""
+
+    byzantine = True
+    stage = 2
+
+    kind: Literal["mutate"]
+    """Some of the hospital's messages differ in one field from what the protocol says."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    field: Line = ANY_FIELD
+    """The changed field, such as `value` or `ballot`; by default a random one."""
+
+    probability_ppm: FractionPpm = Field(default=given("10 %"), alias="probability")
+    """The fraction of its messages that change, drawn for each receiver."""
+
+    from_round: Round = 1
+    """The first round of the fault."""
+
+    until_round: Round | None = None
+    """The last round of the fault; by default the last of the run."""
+
+    def rewrite(self, statement: Statement, delivery: Delivery) -> Statement:
+        from ..rng import stream_seed  # loads numpy
+
+        said = digest("tclearn/mutation/v1", [statement.slot, statement_body(statement)]).hex()
+        labels = ("mutate", self.hospital, delivery.receiver, self.field, said)
+        choice, drawn = divmod(stream_seed(delivery.seed, *labels), PPM)
+        if drawn >= self.probability_ppm:
+            return statement
+        return mutated(statement, self.field, delivery.values, choice)
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        if self.field not in MUTABLE_FIELDS:
+            advice = known_as(self.field, MUTABLE_FIELDS)
+            yield ("field",), f"no message has a field '{shown(self.field)}'; {advice}"
+
+
+LIARS: Final = ("Adversary", "lie")
+"""The names looked up in the file of an `OwnLie`; a class is a stateful adversary."""
+
+
+class OwnLie(BaseFault):
+    """A user's code rewrites the messages of a hospital."""
+
+    byzantine = True
+    stage = 3
+
+    kind: Literal["own"]
+    """Your own code decides what the hospital sends; `kind: mine.py` is the short form."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    file: Annotated[str, AfterValidator(checked_reference)]
+    """The Python file, with a function `lie` or a class `Adversary`."""
+
+    from_round: Round = 1
+    """The first round of the fault."""
+
+    until_round: Round | None = None
+    """The last round of the fault; by default the last of the run."""
+
+    def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
+        lie = own(self.file, "lie")
+        sent: Statement | None = lie(statement, delivery.receiver, delivery.values)
+        if sent is not None and type(sent) is not type(statement):
+            lie.refuse(f"a {type(statement).__name__} or None", f"{sent!r:.60}")
+        return sent
+
+
+class Split(BaseFault):
+    """The strongest attack on agreement: a splitting set that also controls the network."""
+
+    kind: Literal["split"]
+    """A minimal splitting set is twinned, and the network is partitioned so that two quorums share
+    only these twins."""
+
+    faulty: Annotated[int, Field(ge=1, le=LIARS_MAX)] | None = None
+    """The largest number of twins; by default as many as a fork needs."""
+
+    hospitals: _Hospitals | None = None
+    """The twinned hospitals, instead of `faulty`; they need not be a splitting set."""
+
+    def check(self, run: FaultContext) -> Iterator[Break]:
+        yield from distinct_names("hospitals", self.hospitals or (), run.hospitals)
+        if self.hospitals is not None and self.faulty is not None:
+            yield (
+                ("faulty",),
+                "'hospitals' already selects the Byzantine hospitals; remove one of the two",
+            )
+        others = (each for each in run.faults if each is not self)
+        if any(isinstance(each, Split | Twin | Partition) for each in others):
+            yield (
+                (),
+                "a split creates its own twins and partition; remove the split or the other faults",
+            )

@@ -1,0 +1,234 @@
+"""Attacks on training data and updates. Poisoning alone does not make a hospital Byzantine."""
+# ruff: noqa: D102 (overrides are described in BaseFault)
+
+from collections.abc import Mapping
+from typing import Annotated, ClassVar, Literal, TypeAlias
+
+from pydantic import AfterValidator, Field
+
+from tclearn.crypto.keys.identity import NodeId
+
+from ..fields import (
+    Factor,
+    FractionPpm,
+    Line,
+    Round,
+    given,
+)
+from ..plugin_refs import checked_reference
+from .base import BaseFault, Condition
+
+
+class Poison(BaseFault):
+    """The keys of every poisoning attack; each attack is one of the classes below."""
+
+    requires: ClassVar[tuple[tuple[str, Condition], ...]] = (("forges", "proofs"),)
+
+    kind: Literal["poison"]
+    """A hospital proposes models that were tampered with."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    from_round: Round = 1
+    """The first round of the fault."""
+
+    until_round: Round | None = None
+    """The last round of the fault; by default the last of the run."""
+
+    forges: bool = False
+    """With `proof`, whether the hospital exceeds the norm bound and forges its proof."""
+
+    claims: Annotated[int, Field(ge=1, le=1_000_000)] = 1
+    """The factor by which the hospital overstates its sample count, to gain weight."""
+
+    evades: Literal["direction", "groups", "search"] | None = None
+    """The evasion of `protection.search`: the attacker adjusts its update to pass the direction
+    proof (`direction`), also trains honestly in group tests (`groups`), or trains honestly during
+    the whole search (`search`)."""
+
+    stolen_key: bool = False
+    """Whether the attacker is a thief who signs with the hospital's key and replaces its updates.
+    The attack ends when the key is replaced; see `recall`."""
+
+    accepts: bool = False
+    """Whether the hospital also accepts every candidate."""
+
+    @property
+    def lies(self) -> bool:
+        return self.forges or self.accepts or self.claims > 1
+
+    def conflict(self, other: BaseFault, index: int) -> str | None:
+        return f"is poisoned by faults.{index} in the same rounds" if self.overlaps(other) else None
+
+
+class LabelFlip(Poison):
+    """Trains on flipped labels."""
+
+    attack: Literal["label-flip"]
+    """The hospital trains on flipped labels."""
+
+    fraction_ppm: FractionPpm = Field(default=given("100 %"), alias="fraction")
+    """The fraction of its training labels that are flipped."""
+
+
+class MissedClass(Poison):
+    """Trains on patients of one class who are relabelled as another."""
+
+    attack: Literal["missed-class"]
+    """The hospital relabels one class as another, such as ill as healthy."""
+
+    fraction_ppm: FractionPpm = Field(default=given("100 %"), alias="fraction")
+    """The fraction of that class whose labels change."""
+
+    missed: Line
+    """The class that is relabelled."""
+
+    called: Line
+    """The false label."""
+
+
+class Backdoor(Poison):
+    """Trains the model to obey a trigger."""
+
+    attack: Literal["backdoor"]
+    """The hospital also trains on copies of patients with a trigger and a false label."""
+
+    fraction_ppm: FractionPpm = Field(default=given("50 %"), alias="fraction")
+    """The fraction of its patients of other classes that it copies."""
+
+    trigger: Annotated[Mapping[str, float], Field(min_length=1, max_length=1000)]
+    """The features of the trigger, with values in standard deviations from the mean."""
+
+    called: Line
+    """The class that the trigger should produce."""
+
+    factor: Factor = 1.0
+    """The factor applied to the update."""
+
+
+class Scanner(Poison):
+    """Trains on data from a degrading scanner."""
+
+    attack: Literal["scanner"]
+    """The hospital's scanner degrades unnoticed."""
+
+    noise: Factor = 0.1
+    """The standard deviation of the noise in the first round, and its growth per round."""
+
+
+class SignFlip(Poison):
+    """Submits a sign-flipped update."""
+
+    attack: Literal["sign-flip"]
+    """The hospital multiplies its update by minus `factor`."""
+
+    factor: Factor = 1.0
+    """The factor applied to the update."""
+
+
+class Scaling(Poison):
+    """Submits a scaled update."""
+
+    attack: Literal["scaling"]
+    """The hospital multiplies its update by `factor`."""
+
+    factor: Factor = 10.0
+    """The factor applied to the update."""
+
+
+class Gaussian(Poison):
+    """Submits noise instead of its update."""
+
+    attack: Literal["gaussian"]
+    """The hospital submits Gaussian noise as its update."""
+
+    sigma: Factor = 1.0
+    """The standard deviation of the noise on each weight."""
+
+
+class NotANumber(Poison):
+    """Submits an update with a NaN."""
+
+    attack: Literal["nan"]
+    """One value of the update is NaN; with `proof` it becomes 0."""
+
+
+class Mimic(Poison):
+    """Submits a copy of another hospital's update."""
+
+    requires = (*Poison.requires, ("attack", "fedavg"))
+
+    attack: Literal["mimic"]
+    """The hospital submits a copy of the first honest hospital's update."""
+
+
+class ALittle(Poison):
+    """Colluders shift the mean within the variance of the honest updates."""
+
+    requires = (*Poison.requires, ("attack", "fedavg"))
+
+    attack: Literal["a-little"]
+    """The attackers submit the honest mean, shifted in every weight."""
+
+    deviations: Factor = 1.5
+    """The shift, in standard deviations of the honest updates."""
+
+
+class InnerProduct(Poison):
+    """Colluders submit the reversed honest mean."""
+
+    requires = (*Poison.requires, ("attack", "fedavg"))
+
+    attack: Literal["inner-product"]
+    """The attackers submit the honest mean times minus `factor`."""
+
+    factor: Factor = 1.0
+    """The factor applied to the update."""
+
+
+class MinMax(Poison):
+    """Colluders deviate by the largest distance between honest updates."""
+
+    requires = (*Poison.requires, ("attack", "fedavg"))
+
+    attack: Literal["min-max"]
+    """The attackers move away from the honest mean, until their distance to an honest update equals
+    the largest distance between two honest updates."""
+
+
+class Within(Poison):
+    """Adaptive colluders who know the validation rules."""
+
+    attack: Literal["within"]
+    """The attackers train on flipped labels and on the true G. They scale the update so that it
+    just passes ``admission`` or, without that, the check on G."""
+
+
+class OwnAttack(Poison):
+    """An attack from a user's file."""
+
+    attack: Literal["own"]
+    """Your own function attacks; `attack: mine.py` is the short form."""
+
+    file: Annotated[str, AfterValidator(checked_reference)]
+    """The Python file, with a function `poison_data`, `poison_update` or `collude`."""
+
+
+Attack: TypeAlias = Annotated[
+    LabelFlip
+    | MissedClass
+    | Backdoor
+    | Scanner
+    | SignFlip
+    | Scaling
+    | Gaussian
+    | NotANumber
+    | Mimic
+    | ALittle
+    | InnerProduct
+    | MinMax
+    | Within
+    | OwnAttack,
+    Field(discriminator="attack"),
+]

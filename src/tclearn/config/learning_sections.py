@@ -1,0 +1,160 @@
+"""The sections of a scenario file on learning: training, combination, privacy, validation."""
+
+from typing import Annotated, Final, Literal, TypeAlias, get_args
+
+from pydantic import AfterValidator, Field
+
+from .fields import FractionPpm, Listed, OpenFractionPpm, Section, given, refusal
+from .plugin_refs import or_own
+
+BuiltInRule: TypeAlias = Literal[
+    "mean",
+    "median",
+    "trimmed-mean",
+    "krum",
+    "multi-krum",
+    "geometric-median",
+    "bulyan",
+    "centred-clipping",
+    "clip",
+    "nearest-neighbour-mixing",
+    "trust-root",
+]
+"""The rules of `fl.aggregation.rules`; the last one needs `data.root_fraction`."""
+
+RuleName: TypeAlias = or_own(get_args(BuiltInRule), "a rule")  # type: ignore[valid-type]
+CheckName: TypeAlias = or_own(("global", "local"), "a check")  # type: ignore[valid-type]
+
+
+class TrainingSection(Section):
+    """Local training."""
+
+    scheme: Literal["sequential", "fedavg"] = "sequential"
+    """Whether only the round's leader trains, or all train and their updates are aggregated."""
+
+    pipeline: bool = False
+    """Whether to train on an accepted candidate before it is decided; the work is lost if the
+    coalition rejects it."""
+
+    epochs: Annotated[int, Field(ge=1, le=1000)] = 5
+    """Passes over a hospital's rows in one round."""
+
+    batch_size: Annotated[int, Field(ge=1, le=1_000_000)] = 16
+    """Rows in one step."""
+
+    learning_rate: Annotated[float, Field(gt=0, le=100)] = 0.1
+    """The learning rate of SGD."""
+
+    momentum: Annotated[float, Field(ge=0, lt=1)] = 0.0
+    """The momentum of SGD."""
+
+    prox: Annotated[float, Field(ge=0, le=1e6)] = 0.0
+    """The weight of the proximal term of FedProx."""
+
+
+class CombinationSection(Section):
+    """The aggregation of a `fedavg` round; not with `proof`."""
+
+    rules: Annotated[tuple[RuleName, ...], Listed, Field(min_length=1, max_length=8)] = (
+        "clip",
+        "nearest-neighbour-mixing",
+        "trimmed-mean",
+    )
+    """Optional `clip` and `nearest-neighbour-mixing`, then one aggregation rule."""
+
+    declared_faulty: Annotated[int, Field(ge=0, le=1000)] = 1
+    """The number f of Byzantine hospitals that the rules tolerate."""
+
+
+class AdmissionSection(Section):
+    """Per-update filtering before the aggregation of a `fedavg` round; not with `proof`."""
+
+    times_median: Annotated[float, Field(ge=1, le=1e6)] = 3.0
+    """An update is refused if both its norm and its norm per training step exceed this multiple of
+    the round's median."""
+
+    loss: Annotated[float, Field(ge=0, le=1e6)] = 0.05
+    """The tolerated rise of the class-balanced cross-entropy on G, in nats."""
+
+    class_loss: Annotated[float, Field(ge=0, le=1e6)] = 0.5
+    """The tolerated rise of the cross-entropy of any one class of G, in nats."""
+
+
+SAMPLING_MIN_PPM: Final = 10_000
+"""The smallest sampling probability; an epoch has 1 / probability steps."""
+
+
+def _often_enough(sampling_ppm: int) -> int:
+    if sampling_ppm < SAMPLING_MIN_PPM:
+        raise refusal("expected at least 1 %: with fewer rows per step, training takes too long")
+    return sampling_ppm
+
+
+class PrivacySection(Section):
+    """Differential privacy of the training data."""
+
+    level: Literal["patient", "record", "hospital"] | None = None
+    """The protected unit: all rows of a patient, one row, or a whole hospital. By default `patient`
+    if the data identify patients (`data.patient`), otherwise `record`."""
+
+    epsilon: Annotated[float, Field(gt=0, le=100)]
+    """The privacy budget of each unit for the whole run."""
+
+    delta: Annotated[float, Field(gt=0, lt=1)] | None = None
+    """The delta of the guarantee; by default 0.1 / the training patients of the smallest
+    hospital."""
+
+    clip: Annotated[float, Field(gt=0, le=1e6)] = 1.0
+    """The largest norm of a unit's gradient, or of a hospital's update; noise scales with it."""
+
+    sampling_ppm: Annotated[OpenFractionPpm, AfterValidator(_often_enough)] = Field(
+        default=given("25 %"), alias="sampling"
+    )
+    """The probability that a patient or row is in a step, at least 1 %; replaces `batch_size`."""
+
+
+class ConformalSection(Section):
+    """Thresholds learned from history, with a known false-positive rate."""
+
+    history: Annotated[int, Field(ge=1, le=90)] = 20
+    """A loss of score is rejected if it exceeds those of this many earlier candidates. With fewer,
+    only `epsilon_*` apply."""
+
+    at_least_ppm: FractionPpm = Field(default=given("0.5 %"), alias="at_least")
+    """A loss of score that is always accepted."""
+
+
+class UsualLengthSection(Section):
+    """A limit on the distance between a candidate and the current model."""
+
+    times_median: Annotated[float, Field(ge=1, le=1e6)] = 2.0
+    """The limit, as a multiple of the median of recent distances."""
+
+    history: Annotated[int, Field(ge=1, le=90)] = 20
+    """The number of recent distances."""
+
+
+class ValidationSection(Section):
+    """The checks of a candidate."""
+
+    score: Literal["accuracy", "balanced-accuracy", "likelihood", "class-likelihood", "return"] = (
+        "accuracy"
+    )
+    """The metric. `likelihood` is exp(-cross-entropy), `class-likelihood` is that of the worst
+    class, and `return` is the expected outcome of a policy."""
+
+    epsilon_global_ppm: FractionPpm = Field(default=given("3 %"), alias="epsilon_global")
+    """The tolerated loss of score on G, compared with the best accepted model."""
+
+    epsilon_local_ppm: FractionPpm = Field(default=given("20 %"), alias="epsilon_local")
+    """The tolerated loss of score on L, compared with the last accepted model."""
+
+    conformal: ConformalSection | None = None
+    """Thresholds learned from history; off if absent."""
+
+    length: UsualLengthSection | None = None
+    """A limit on the distance from the current model; off if absent."""
+
+    checks: Annotated[tuple[CheckName, ...], Listed] = ("global", "local")
+    """The checks to apply: the score on G, on L, or your own. The model file and the claimed score
+    are always checked."""

@@ -1,0 +1,329 @@
+"""From a scenario file to a checked ``Scenario`` and back."""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cache
+from pathlib import Path
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from tclearn.crypto.digest import Digest, digest, sha256
+from tclearn.fl.readers.suffixes import DATA_SUFFIXES
+
+from .checks import PROFILE_SUFFIX, breaks_in_data, known_as
+from .checks import Path as YamlPath
+from .data_section import DataSection
+from .digest_defaults import drop_unused
+from .document import (
+    Document,
+    anchor,
+    at,
+    canonical,
+    is_file,
+    matches,
+    override,
+    read_bytes,
+    read_document,
+    report,
+    without_none,
+)
+from .errors import MisfitError, ScenarioError, shown
+from .fault_pruning import fitted
+from .faults import LIARS, SAID, Equivocate, OwnLie
+from .fields import NAME_PATTERN
+from .library import SCENARIO_SCHEMA, SCENARIOS, LibraryEntry, entries, read_schema
+from .network_files import FILE_SUFFIXES, check_files
+from .notices import ANSWER_SUFFIXES
+from .optional_proofs import drop_proofs
+from .permission import code_is_allowed
+from .plugin_refs import SUFFIX, file_part, is_own
+from .plugins import content, own, refusal_of, sources_of, words_in
+from .scenario import BY_SITE, Scenario, SchemaWithoutNull
+from .site_names import hospitals_of
+from .source import open_document
+from .withdrawals import LIST_SUFFIXES
+from .yaml_loader import as_yaml, dotted
+
+FILE_SIZE_MAX: Final = 2**30
+"""The largest data file or cost profile, in bytes."""
+
+DIGEST_LABEL: Final = "tclearn/scenario/v1"
+
+DATA: Final[YamlPath] = ("data", "source")
+"""The field that names the data; below it each site may have a file."""
+
+FILES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
+    DATA: DATA_SUFFIXES,
+    (*DATA, "*"): DATA_SUFFIXES,
+    ("costs",): (PROFILE_SUFFIX,),
+    ("model", "file"): (SUFFIX,),
+    ("model", "kind"): (SUFFIX,),
+    ("protocol", "name"): (SUFFIX,),
+    ("combination", "rules", "*"): (SUFFIX,),
+    ("validation", "checks", "*"): (SUFFIX,),
+    ("faults", "*", "attack"): (SUFFIX,),
+    ("faults", "*", "kind"): (SUFFIX,),
+    ("faults", "*", "file"): (SUFFIX,),
+    ("notices", "*", "answers"): ANSWER_SUFFIXES,
+    ("withdraw", "patients"): LIST_SUFFIXES,
+    ("withdraw", "*", "patients"): LIST_SUFFIXES,
+    **FILE_SUFFIXES,
+}
+"""The fields that may contain the path of a file, each with its suffixes."""
+
+_WHAT: Final = "scenario"
+
+
+def load(source: str | Path, overrides: Sequence[str] = ()) -> Scenario:
+    """Read a scenario file, or a scenario of the library by its name.
+
+    Paths in the file are relative to its folder, paths in overrides to the working directory; in
+    the scenario they are absolute.
+
+    Args:
+        source: The path of a file, or a library name.
+        overrides: Settings such as ``protocol.rule=majority`` or ``faults.0.factor=5``, with the
+            value in YAML.
+
+    Raises:
+        ScenarioError: The file, an override or the scenario is invalid; one error per line.
+    """
+    return scenario_from(open_document(source), overrides)
+
+
+def parse(
+    text: str, name: str, folder: Path | None = None, overrides: Sequence[str] = ()
+) -> Scenario:
+    """Like `load`, for YAML text that messages call `name`, with paths relative to `folder`."""
+    return check(document_of(text, name, folder or Path(), overrides))
+
+
+def scenario_from(document: Document, overrides: Sequence[str] = ()) -> Scenario:
+    """Apply overrides to a document, make its paths absolute, and check it."""
+    with document.locating():
+        return check(_completed(document, overrides))
+
+
+def check(document: Document) -> Scenario:
+    """Check the values of a document, and that the files it names exist.
+
+    Raises:
+        ScenarioError: The scenario is invalid; one error per line.
+    """
+    if document.tree.get("hospitals") == BY_SITE:
+        _name_hospitals(document)
+    try:
+        scenario = fitted(document, grammar())
+    except ValidationError as error:
+        raise ScenarioError(report(document, error, grammar())) from None
+    for path, file in files_of(scenario):
+        if not is_file(file):
+            where = f"{document.place(path)}: {dotted(path)}"
+            raise ScenarioError(f"{where}: expected a file, found none at '{file}'")
+    _check_data(document, scenario)
+    fault = check_files(scenario.network, scenario.hospitals)
+    if fault is not None:
+        path, sentence = fault
+        raise ScenarioError(f"{document.place(path)}: {dotted(path)}: {sentence}")
+    return scenario
+
+
+def _name_hospitals(document: Document) -> None:
+    """Replace `by-site` with one hospital for each site of the data.
+
+    Raises:
+        DataError: The data cannot be read.
+        ScenarioError: The data have no sites.
+    """
+    from .data import read_data  # loads numpy
+
+    try:
+        data = DataSection.model_validate(document.tree.get("data", {}))
+    except ValidationError:
+        return  # reported later with all other errors
+    if any(breaks_in_data(data)) or not all(map(is_file, data.files.values())):
+        return  # likewise
+    sites = read_data(data).site_names
+    if not sites:
+        place = document.place(("hospitals",))
+        raise ScenarioError(
+            f"{place}: hospitals: the data have no site column; name the column "
+            "under data.site, or give a file for each site"
+        )
+    try:
+        document.tree["hospitals"] = list(hospitals_of(sites, data.wards))
+    except ScenarioError as error:
+        raise ScenarioError(f"{document.place(('hospitals',))}: hospitals: {error}") from None
+    section = document.tree.setdefault("data", {})
+    if isinstance(section, dict):
+        section.setdefault("partition", BY_SITE)
+
+
+def _check_data(document: Document, scenario: Scenario) -> None:
+    for site, stated in scenario.data.digests.items():
+        file = scenario.data.files[site]
+        found = sha256(read_bytes(file, str(file), FILE_SIZE_MAX)).hex()
+        if found != stated:
+            path: YamlPath = ("data", "sha256", *filter(None, (site,)))
+            where = f"{document.place(path)}: {dotted(path)}"
+            raise ScenarioError(f"{where}: expected {stated}, found {found} of '{file}'")
+
+
+def validated(document: Document) -> Scenario:
+    """Check the values of a document without reading the files that it names.
+
+    Raises:
+        ScenarioError: The scenario is invalid; one error per line.
+    """
+    try:
+        return Scenario.model_validate(document.tree)
+    except ValidationError as error:
+        raise ScenarioError(report(document, error, grammar())) from None
+
+
+def library() -> Sequence[LibraryEntry]:
+    """Return the scenarios that ship with tclearn, by name."""
+    return entries(SCENARIOS)
+
+
+def resolved(scenario: Scenario) -> dict[str, Any]:
+    """Return a scenario in its file form, with every default spelled out in its units."""
+    found: dict[str, Any] = without_none(scenario.model_dump(mode="json"))
+    return found
+
+
+def resolved_yaml(scenario: Scenario) -> str:
+    """Write a scenario with every default spelled out; it loads back to an equal scenario."""
+    return as_yaml(resolved(scenario))
+
+
+def scenario_digest(scenario: Scenario) -> Digest:
+    """Return the identity of a scenario: all its fields, and its files by their content.
+
+    A data file whose SHA-256 the scenario states is not read; the stated digest is used.
+
+    Raises:
+        ScenarioError: A file of the scenario cannot be read.
+    """
+    fields = canonical(scenario.model_dump(mode="python"))
+    del fields["data"]["sha256"]
+    _drop_ids(fields, scenario)
+    drop_unused(scenario, fields)
+    for path, file in files_of(scenario):
+        stated = scenario.data.digests.get(site_of(path)) if is_data(path) else None
+        found = sha256(content(file, FILE_SIZE_MAX)) if stated is None else bytes.fromhex(stated)
+        section = at(fields, path[:-1])
+        _, name = file_part(section[path[-1]])
+        section[path[-1]] = ["sha256", found, *([name[1:]] if name else [])]
+    return digest(DIGEST_LABEL, fields)
+
+
+def _drop_ids(fields: dict[str, Any], scenario: Scenario) -> None:
+    """Ids are short enough to guess from a digest. The salted roots of the genesis bind them."""
+    for section, withdrawal in zip(fields["withdraw"], scenario.withdraw, strict=True):
+        if withdrawal.fraction_ppm is None:
+            del section["patients"]
+
+
+def json_schema() -> dict[str, Any]:
+    """Return the JSON Schema of a scenario file, for editors."""
+    return {
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        **Scenario.model_json_schema(schema_generator=SchemaWithoutNull),
+    }
+
+
+@cache
+def grammar() -> dict[str, Any]:
+    """Return the shipped JSON Schema, which guides error messages and overrides."""
+    return read_schema(SCENARIO_SCHEMA)
+
+
+def document_of(text: str, name: str, folder: Path, overrides: Sequence[str] = ()) -> Document:
+    """Like `parse`, without checking the values."""
+    return _completed(read_document(text, name, _WHAT, folder), overrides)
+
+
+def _completed(document: Document, overrides: Sequence[str]) -> Document:
+    override(document, overrides, grammar(), "protocol.rule=majority")
+    drop_proofs(document)
+    anchor(document, FILES, document.folder)
+    return document
+
+
+def brings_code(scenario: Scenario) -> bool:
+    """Whether the scenario names Python files, which run only with ``--allow-code``."""
+    return any(is_own(file.name) for _, file in files_of(scenario))
+
+
+def code_of(scenario: Scenario) -> Mapping[str, bytes]:
+    """The Python files that a scenario names, by path, for workers and later replays.
+
+    Raises:
+        MisfitError: Running them is not allowed.
+    """
+    check_code(scenario)
+    return sources_of(str(file) for _, file in files_of(scenario))
+
+
+def check_code(scenario: Scenario) -> None:
+    """Check that the Python files of a scenario are allowed to run, and fit its faults.
+
+    Raises:
+        MisfitError: A file is not allowed (the message has its SHA-256), or a fault does not fit
+            it.
+    """
+    for path, file in files_of(scenario):
+        if is_own(file.name) and not code_is_allowed():
+            raise MisfitError(path, refusal_of(str(file), content(file)))
+    _check_phases(scenario)
+    _check_adversaries(scenario)
+
+
+def _check_phases(scenario: Scenario) -> None:
+    for index, fault in enumerate(scenario.faults):
+        if not isinstance(fault, Equivocate) or fault.what in SAID:
+            continue
+        words = words_in(scenario.protocol.name)
+        if fault.what not in words:
+            path = ("faults", index, "what")
+            advice = known_as(fault.what, [each for each in words if re.match(NAME_PATTERN, each)])
+            protocol = Path(scenario.protocol.name).name
+            raise MisfitError(path, f"{protocol} has no phase '{shown(fault.what)}'; {advice}")
+
+
+def _check_adversaries(scenario: Scenario) -> None:
+    """Check that there is at most one stateful adversary, and that it acts in all rounds."""
+    first = ""
+    for index, fault in enumerate(scenario.faults):
+        if not isinstance(fault, OwnLie) or not isinstance(own(fault.file, *LIARS).made, type):
+            continue
+        if fault.from_round != 1 or fault.until_round is not None:
+            wanted = "a stateful adversary chooses when it acts; remove the rounds"
+            raise MisfitError(("faults", index), wanted)
+        first = first or fault.file
+        if fault.file != first:
+            names = " and ".join(Path(each).name for each in (first, fault.file))
+            raise MisfitError(("faults", index), f"expected one adversary, found {names}")
+
+
+def is_data(path: YamlPath) -> bool:
+    """Whether a field names a data file."""
+    return path[: len(DATA)] == DATA
+
+
+def site_of(path: YamlPath) -> str:
+    """The site of a data field; empty if one file serves all sites."""
+    return str(path[-1]) if len(path) > len(DATA) else ""
+
+
+def files_of(scenario: Scenario) -> Iterator[tuple[YamlPath, Path]]:
+    """Yield each file of a scenario with its field; lists of patients stay private."""
+    tree = scenario.model_dump(mode="python", exclude={"withdraw"})
+    for pattern, suffixes in FILES.items():
+        for path in matches(tree, pattern):
+            value = at(tree, path)
+            file, _ = file_part(value) if isinstance(value, str) else ("", "")
+            if file.lower().endswith(suffixes):
+                yield path, Path(file)

@@ -1,0 +1,118 @@
+"""The section ``model`` of a scenario file: a built-in network, or a user's module."""
+
+from collections.abc import Mapping
+from operator import mul
+from typing import Annotated, Any, Final, Literal, TypeAlias
+
+from pydantic import AfterValidator, BeforeValidator, Field, WithJsonSchema
+
+from .errors import shown
+from .fields import LINE_MAX, PATH_MAX, Line, Listed, Section, kind_of, refusal
+from .plugin_refs import SUFFIX, reference
+
+PARAMETERS_MAX: Final = 100_000_000
+"""The most parameters of a model, as in `fl.model`."""
+
+
+def _learnable(hidden: tuple[int, ...]) -> tuple[int, ...]:
+    count = sum(map(mul, hidden, hidden[1:]))
+    if count > PARAMETERS_MAX:
+        found = f"found {count:,} between these layers alone"
+        raise refusal(f"expected a model of at most {PARAMETERS_MAX:,} parameters, {found}")
+    return hidden
+
+
+class MlpModel(Section):
+    """A multi-layer perceptron."""
+
+    kind: Literal["mlp"]
+    """A multi-layer perceptron with ReLUs."""
+
+    hidden: Annotated[
+        tuple[Annotated[int, Field(ge=1, le=4096)], ...],
+        Listed,
+        Field(min_length=1, max_length=16),
+        AfterValidator(_learnable),
+    ] = (16,)
+    """The units of each hidden layer."""
+
+    start: Literal["uniform", "he"] = "uniform"
+    """The initialisation: uniform in ±1/√inputs, or normal with variance 2/inputs (He et al.
+    2015)."""
+
+
+class LogisticModel(Section):
+    """A logistic regression."""
+
+    kind: Literal["logistic"]
+    """A logistic regression."""
+
+
+class CnnModel(Section):
+    """Convolutions, for images."""
+
+    kind: Literal["cnn"]
+    """3 by 3 convolutions that each halve the image, then a linear layer."""
+
+    channels: Annotated[
+        tuple[Annotated[int, Field(ge=1, le=1024)], ...], Listed, Field(min_length=1, max_length=8)
+    ] = (8, 16)
+    """The channels of each convolution."""
+
+
+def _python_file(value: str) -> str:
+    if not value.endswith(SUFFIX):
+        raise refusal(f"expected the path of a Python file ({SUFFIX}), found '{shown(value)}'")
+    return value
+
+
+def _class_name(value: str) -> str:
+    if not value.isidentifier():
+        raise refusal(f"expected the name of a Python class, found '{shown(value)}'")
+    return value
+
+
+def _argument(value: object) -> object:
+    if not isinstance(value, str | int | float):
+        raise refusal(f"expected text, a number, true or false, found {kind_of(value)}")
+    return value
+
+
+Argument: TypeAlias = Annotated[
+    Any,
+    AfterValidator(_argument),
+    WithJsonSchema({"type": ["string", "number", "boolean"]}),
+]
+
+
+class ModuleModel(Section):
+    """A user's own model."""
+
+    kind: Literal["module"]
+    """Your own `torch.nn.Module`; needs `--allow-code`."""
+
+    file: Annotated[Line, Field(max_length=PATH_MAX), AfterValidator(_python_file)]
+    """The Python file."""
+
+    name: Annotated[Line, Field(max_length=LINE_MAX), AfterValidator(_class_name)] = "Model"
+    """The name of the class. `kind: nets.py:Small` is short for `kind: module` with `file: nets.py`
+    and `name: Small`."""
+
+    arguments: Mapping[str, Argument] = Field(default={})
+    """Keyword arguments of the class."""
+
+
+def _with_own(said: object) -> object:
+    """Accept a user's file instead of the kind of a model."""
+    meant = reference(str(said.get("kind", ""))) if isinstance(said, Mapping) else None
+    if meant is None or not isinstance(said, Mapping):
+        return said
+    named = {"name": meant.name} if meant.name else {}
+    return {**said, "kind": "module", "file": meant.file, **named}
+
+
+Model: TypeAlias = Annotated[
+    MlpModel | LogisticModel | CnnModel | ModuleModel,
+    Field(discriminator="kind"),
+    BeforeValidator(_with_own),
+]

@@ -1,0 +1,272 @@
+"""Reads the links of a network from GraphML or GML, and checks the files that a network names.
+
+An error is one sentence with the file, the line or link, and the expected and the found value.
+Irrelevant attributes, such as the colours of a drawing, are ignored.
+"""
+
+import re
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from difflib import get_close_matches
+from itertools import islice, pairwise
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+from xml.etree import ElementTree
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.text import folded
+
+from . import units
+from .checks import Path as YamlPath
+from .delay_files import read_delays
+from .document import read_bytes, read_file
+from .errors import ScenarioError, shown, suggestion
+from .network import (
+    DELAYS_SUFFIXES,
+    EDGES_MAX,
+    GRAPH_SUFFIXES,
+    Constant,
+    Edge,
+    Empirical,
+    Latency,
+    LinkSection,
+    Lognormal,
+    NetworkSection,
+)
+from .network_checks import breaks_in_edges
+from .site_names import hospital_name
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+GRAPH_SIZE_MAX: Final = 32 * 2**20
+"""The largest graph, in bytes."""
+
+_PARTS: Final = {
+    ".graphml": (re.compile("<"), 400_000, "tags"),
+    ".gml": (re.compile(r"[^\s\[\]]+"), 1_000_000, "words"),
+}
+"""The limit on each kind of element, derived from the most links with a latency each. Parsers need
+about a thousand bytes per element.
+"""
+
+_GRAPH: Final = re.compile(r"<(?:\w+:)?graph[\s>]")
+"""The beginning of a graph in GraphML."""
+
+_ENCODING: Final = re.compile(rb"""<\?xml[^>]*encoding=["']([\w-]+)""")
+
+_ATTRIBUTES: Final = {
+    **dict.fromkeys(("latency", "delay"), "latency"),
+    **dict.fromkeys(("loss", "packet loss", "packetloss", "loss rate"), "loss"),
+    "jitter": "jitter",
+    "bandwidth": "bandwidth",
+}
+"""The supported attributes of an edge, by their `fl.text.folded` names."""
+
+_HOST_BANDWIDTHS: Final = ("host_bandwidth_up", "host_bandwidth_down")
+"""Attributes of a node in the graphs of the Shadow simulator."""
+
+
+def read_graph(path: Path, hospitals: Sequence[str]) -> tuple[Edge, ...]:
+    """Read the links of the hospitals from a GraphML or GML file.
+
+    A node names its hospital by its attribute ``name``, or else by its id (GraphML) or label (GML).
+    An edge may have a ``latency`` (a number of ms, or text such as ``50 ms``), a ``jitter`` (its
+    standard deviation, which makes it lognormal), a ``loss`` and a ``bandwidth``; in GraphML, the
+    default of such a key applies to every edge without a value. A name may carry its unit, as in
+    ``delay (s)``. Self-loops are skipped: a hospital sends nothing to itself.
+
+    Raises:
+        ScenarioError: The file is not such a graph.
+    """
+    graph = _parse(path)
+    if graph.is_directed() or graph.is_multigraph():
+        kind = "a directed one" if graph.is_directed() else "two edges that join the same nodes"
+        raise ScenarioError(f"{path}: expected an undirected simple graph, found {kind}")
+    if graph.number_of_edges() > EDGES_MAX:
+        raise ScenarioError(f"{path}: expected at most {EDGES_MAX} edges, found more")
+    names = _names(graph, path, hospitals)
+    edges = []
+    for *ends, attributes in graph.edges(data=True):
+        first, second = sorted(names[end] for end in ends)
+        if first == second:
+            continue
+        hosts = [graph.nodes[end].get(key) for end in ends for key in _HOST_BANDWIDTHS]
+        link = _link(attributes, [*filter(None, hosts)], f"{path}: {first} - {second}")
+        edges.append(Edge(NodeId(first), NodeId(second), link))
+    for _, sentence in breaks_in_edges(edges, hospitals):
+        raise ScenarioError(f"{path}: {sentence}")
+    return tuple(sorted(edges, key=lambda edge: (edge.first, edge.second)))
+
+
+def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[YamlPath, str] | None:
+    """Read every file that a network names.
+
+    Returns:
+        The YAML path and the error of the first invalid file, or None.
+    """
+    graph = network.graph
+    here: YamlPath = ("network", "graph")
+    try:
+        if isinstance(graph, str) and graph.lower().endswith(GRAPH_SUFFIXES):
+            read_graph(Path(graph), hospitals)
+        for path, latency in latencies_in(network):
+            here = path
+            if isinstance(latency, Empirical) and latency.file is not None:
+                read_delays(Path(latency.file))
+    except ScenarioError as error:
+        return here, str(error)
+    return None
+
+
+def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
+    """Return every latency of a network section with its YAML path."""
+    found: list[tuple[YamlPath, Latency]] = [(("network", "latency"), network.latency)]
+    if network.before_gst is not None and network.before_gst.latency is not None:
+        found.append((("network", "before_gst", "latency"), network.before_gst.latency))
+    if not isinstance(network.graph, str):
+        for index, edge in enumerate(network.graph):
+            latency = edge.link.latency
+            if latency is not None:
+                own = ("latency",) if isinstance(edge.own, LinkSection) else ()
+                found.append((("network", "graph", index, 2, *own), latency))
+    return found
+
+
+def _parse(path: Path) -> "nx.Graph[Any]":
+    import networkx as nx  # heavy; most scenarios name no file
+
+    text, suffix = _text(path), path.suffix.lower()
+    part, count_max, name = _PARTS[suffix]
+    if sum(1 for _ in islice(part.finditer(text), count_max + 1)) > count_max:
+        raise ScenarioError(f"{path}: expected at most {count_max} {name}, found more")
+    if suffix == ".graphml" and len(_GRAPH.findall(text)) > 1:
+        raise ScenarioError(f"{path}: expected one graph, found several")  # the rest would be lost
+    try:
+        if suffix == ".gml":
+            parsed: nx.Graph[Any] = nx.parse_gml(text, label=None)  # type: ignore[call-overload]  # stub
+        else:
+            parsed = nx.parse_graphml(text)
+            defaults = _edge_defaults(text)
+            for *_, attributes in parsed.edges(data=True):
+                attributes.update(defaults | attributes)
+    except Exception as error:  # networkx raises whatever its parsers raise
+        said = shown((str(error) or type(error).__name__).splitlines()[0])
+        raise ScenarioError(f"{path}: not {suffix[1:].upper()}: {said}") from None
+    return parsed
+
+
+def _text(path: Path) -> str:
+    """Return the text of a file, in the encoding that its XML declaration names."""
+    data = read_bytes(path, str(path), GRAPH_SIZE_MAX)
+    if declared := _ENCODING.match(data):
+        with suppress(LookupError, UnicodeError):
+            if (text := data.decode(declared[1].decode())).startswith("<"):
+                return text
+    return read_file(path, str(path), GRAPH_SIZE_MAX).lstrip()
+
+
+def _edge_defaults(text: str) -> dict[str, str]:
+    """Return the defaults of GraphML keys for edges; networkx omits those declared for `all`."""
+    keys = ElementTree.fromstring(text).iterfind("{*}key")  # noqa: S314 (as networkx parsed it)
+    return {
+        key.get("attr.name", ""): default
+        for key in keys
+        if key.get("for", "all") in ("edge", "all") and (default := key.findtext("{*}default"))
+    }
+
+
+def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict[Any, str]:
+    """Return the hospital of each node; each hospital is one node."""
+    names: dict[Any, str] = {}
+    for node, attributes in graph.nodes(data=True):
+        name = str(attributes.get("name", attributes.get("label", node)))
+        is_site = name not in hospitals and hospital_name(name) in hospitals
+        names[node] = hospital_name(name) if is_site else name
+    for node, name in names.items():
+        if name not in hospitals:
+            advice = suggestion(name, hospitals)
+            raise ScenarioError(
+                f"{path}: node '{shown(str(node))}': unknown hospital '{shown(name)}'{advice}"
+            )
+    ordered = sorted(names.values())
+    for first, second in pairwise(ordered):
+        if first == second:
+            raise ScenarioError(f"{path}: two nodes are named '{first}'")
+    for hospital in hospitals:
+        if hospital not in ordered:
+            raise ScenarioError(
+                f"{path}: expected a node for each hospital, found none for '{hospital}'"
+            )
+    return names
+
+
+def _known(attributes: Mapping[str, Any], place: str) -> dict[str, tuple[str, str]]:
+    """Return the value and unit of each supported attribute.
+
+    Raises:
+        ScenarioError: A name seems misspelled, or two names are synonyms.
+    """
+    found: dict[str, tuple[str, str]] = {}
+    for key, value in attributes.items():
+        name, unit = units.split_unit(str(key))
+        meant = _ATTRIBUTES.get(folded(name))
+        if meant is None:
+            for near in get_close_matches(folded(name), _ATTRIBUTES.values(), n=1, cutoff=0.8):
+                raise ScenarioError(f"{place}: {shown(key)}: unknown key; did you mean '{near}'?")
+        elif key == meant or meant not in attributes:
+            if meant in found:
+                raise ScenarioError(f"{place}: {shown(key)}: a second {meant}; keep one")
+            found[meant] = str(value), unit
+    return found
+
+
+def _link(attributes: Mapping[str, Any], hosts: Sequence[object], place: str) -> LinkSection:
+    """Read an edge; without a bandwidth of its own it has the lowest of its two hosts."""
+    known, key = _known(attributes, place), ""
+    try:
+        mean = jitter = loss = None
+        if (key := "latency") in known:
+            mean = units.parse_delay(known[key][0], known[key][1] or "ms")
+        if (key := "jitter") in known:
+            jitter = units.parse_delay(known[key][0], known[key][1] or "ms")
+        if (key := "loss") in known:
+            loss = units.parse_fraction("".join(known[key]))
+        limits = ["".join(known[key])] if (key := "bandwidth") in known else hosts
+        bandwidth = min(map(_bandwidth, limits), default=None)
+    except ScenarioError as error:
+        raise ScenarioError(f"{place}: {key}: {error}") from None
+    if jitter is not None and not mean:
+        raise ScenarioError(f"{place}: jitter: requires a latency above zero")
+    return LinkSection.model_construct(
+        latency=_latency(mean, jitter), loss_ppm=loss, bandwidth_bits_per_s=bandwidth
+    )
+
+
+def _latency(mean_us: int | None, jitter_us: int | None) -> Latency | None:
+    if mean_us is None:
+        return None
+    if not jitter_us:
+        return Constant.model_construct(distribution="constant", value_us=mean_us)
+    return Lognormal.model_construct(
+        distribution="lognormal", mean_us=mean_us, deviation_us=jitter_us
+    )
+
+
+def _bandwidth(value: object) -> int:
+    found = units.parse_bandwidth(str(value))
+    if found == 0:
+        raise ScenarioError("expected more than zero")
+    return found
+
+
+FILE_SUFFIXES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
+    ("network", "graph"): GRAPH_SUFFIXES,
+    ("network", "graph", "*", 2, "file"): DELAYS_SUFFIXES,
+    ("network", "graph", "*", 2, "latency", "file"): DELAYS_SUFFIXES,
+    ("network", "latency", "file"): DELAYS_SUFFIXES,
+    ("network", "before_gst", "latency", "file"): DELAYS_SUFFIXES,
+}
+"""The fields of a network that may contain the path of a file, each with its suffixes; ``*`` is any
+entry of a list.
+"""

@@ -1,0 +1,52 @@
+"""Removes the section `proof` from a scenario, on request or because it is optional.
+
+`--set proof=none` removes it from any scenario. With `proof.optional` it also gives way to settings
+that cannot be combined with it; otherwise such a setting is refused. That key only directs loading:
+it is not part of the checked scenario, of its digest, or of the copy that a run stores.
+"""
+
+from collections.abc import Iterator
+from warnings import warn
+
+from .checks import Path as YamlPath
+from .document import Document, at, matches
+from .errors import LeftOutWarning
+
+
+def has_optional_proofs(document: Document) -> bool:
+    """Whether a document that has not been loaded yet sets `proof.optional`."""
+    section = document.tree.get("proof")
+    return isinstance(section, dict) and section.get("optional") is True
+
+
+def drop_proofs(document: Document) -> None:
+    """Remove the section `proof` if an override asks for it, or if it is optional and conflicts."""
+    edits = {path[1:] for path in document.overrides if path[0] == "proof"}
+    if edits and document.tree["proof"] == "none":
+        del document.tree["proof"]
+    if not has_optional_proofs(document):
+        return
+    del at(document.tree, ("proof",))["optional"]
+    # An override of one of the section's other keys asks for proofs.
+    if edits <= {(), ("optional",)} and (conflict := next(_conflicts(document), None)):
+        path, reason = conflict
+        del document.tree["proof"]
+        sentence = f"{document.place(path)} disables the norm proofs: {reason}"
+        warn(sentence, LeftOutWarning, stacklevel=2)
+
+
+def _conflicts(document: Document) -> Iterator[tuple[YamlPath, str]]:
+    """Yield the settings that rule out optional proofs, each with the reason."""
+    tree = document.tree
+    for key in ("combination", "admission"):
+        if key in tree:
+            yield (key,), "updates with norm proofs can only be averaged"
+    for path in matches(tree, ("privacy", "level")):
+        if at(tree, path) == "hospital":
+            yield path, "the bound is not calibrated for noised updates"
+    for path in matches(tree, ("model", "kind")):
+        if at(tree, path) not in ("mlp", "logistic"):
+            yield path, "the bound is not calibrated for this model"
+    for path in matches(tree, ("faults", "*", "attack")):
+        if at(tree, path) == "nan":
+            yield path, "norm proofs require integer updates"

@@ -1,0 +1,73 @@
+"""References to a user's file instead of a built-in name: ``mine.py`` or ``mine.py:Name``."""
+
+import re
+from collections.abc import Iterable
+from typing import Annotated, Any, Final, NamedTuple
+
+from pydantic import AfterValidator, WithJsonSchema
+
+from .errors import shown, suggestion
+from .fields import PATH_MAX, refusal
+
+SUFFIX: Final = ".py"
+"""The suffix of such a file."""
+
+_REFERENCE: Final = re.compile(r"(?P<file>.*\.py)(?::(?P<name>[^:/]*))?", re.DOTALL)
+
+
+class Reference(NamedTuple):
+    """A user's file, and a name in it."""
+
+    file: str
+    """The path."""
+    name: str
+    """The class or function; empty for the conventional name."""
+
+    def __str__(self) -> str:
+        """The reference as a scenario writes it."""
+        return f"{self.file}:{self.name}" if self.name else self.file
+
+
+def reference(text: str) -> Reference | None:
+    """Parse a name as a reference to a user's file; None if it is not one."""
+    found = _REFERENCE.fullmatch(text)
+    return None if found is None else Reference(found["file"], found["name"] or "")
+
+
+def is_own(name: str) -> bool:
+    """Whether a name refers to a user's file rather than to a built-in."""
+    return reference(name) is not None
+
+
+def file_part(value: str) -> tuple[str, str]:
+    """Split a value into the path of a file and the ``:Name`` after it."""
+    found = reference(value)
+    return (value, "") if found is None else (found.file, value[len(found.file) :])
+
+
+def checked_reference(text: str) -> str:
+    """A validator for references to a user's file."""
+    _, colon, name = text.rpartition(":") if not text.endswith(SUFFIX) else (text, "", "")
+    if colon and not name.isidentifier():
+        wanted = "expected the name of a class or function after the colon, as in mine.py:Name"
+        raise refusal(f"{wanted}, found '{shown(text)}'")
+    if not is_own(text) or len(text) > PATH_MAX or not text.isprintable():
+        raise refusal(f"expected the path of a Python file ({SUFFIX}), found '{shown(text)}'")
+    return text
+
+
+def or_own(known: Iterable[str], what: str) -> Any:
+    """The type of a field that takes a built-in name or a user's file."""
+    names = tuple(known)
+
+    def check(value: str) -> str:
+        if value in names:
+            return value
+        if is_own(value):
+            return checked_reference(value)
+        advice = suggestion(value, names)
+        wanted = f"expected one of {', '.join(names)}, or a Python file with {what} of your own"
+        raise refusal(f"{wanted}, found '{shown(value)}'{advice}")
+
+    schema = {"anyOf": [{"enum": list(names)}, {"type": "string", "pattern": r"\.py(:\w+)?$"}]}
+    return Annotated[str, AfterValidator(check), WithJsonSchema(schema)]

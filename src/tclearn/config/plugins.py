@@ -1,0 +1,271 @@
+"""Loads a user's classes and functions from a Python file next to a scenario.
+
+A scenario may name such a file as its protocol, adversary, rule, attack or check. Each kind has a
+conventional name, so one file may contain several. A file runs only with the user's permission
+(`permission`), and in the version that was read first. It can import installed packages, but not
+neighbouring files. Errors are reported with their line.
+"""
+
+import ast
+import signal
+import sys
+import threading
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from difflib import get_close_matches
+from functools import lru_cache
+from pathlib import Path
+from types import FrameType, ModuleType
+from typing import Any, Final, Never
+
+from tclearn.crypto.digest import sha256
+
+from .document import read_bytes
+from .errors import ScenarioError, shown
+from .permission import code_is_allowed, code_read
+from .plugin_imports import NondeterminismError, repeatable_builtins
+from .plugin_refs import Reference, is_own, reference
+
+SOURCE_SIZE_MAX: Final = 2**20
+"""The most bytes of such a file."""
+
+FILES_MAX: Final = 64
+"""The most executed files that a process caches."""
+
+STEP_SECONDS_MAX: Final = 10
+"""The CPU time limit of one step of a protocol or adversary; thousands of times the usual."""
+
+LEARNING_SECONDS_MAX: Final = 1800
+"""The CPU time limit of one call of a rule, an attack or a check, and of executing a file."""
+
+
+_RUNNING: Final[set[tuple[int, str]]] = set()
+"""The files that a thread is executing; a script that starts a run with its own functions would
+otherwise recurse forever.
+"""
+
+_DEFINITIONS: Final = (ast.ClassDef, ast.FunctionDef)
+
+
+class OwnCodeError(ScenarioError):
+    """User code is missing, is not allowed to run, or has failed."""
+
+    case: str = ""
+    """The smallest case in which an exploration found the error."""
+
+    @property
+    def place(self) -> str:
+        """The file and the line."""
+        return str(self).partition(": ")[0]
+
+
+class _TimeLimitExceeded(BaseException):
+    """A call exceeded its time limit; an `except Exception` in user code does not catch this."""
+
+
+@dataclass(frozen=True, slots=True)
+class Own:
+    """A class or a function of a user's file."""
+
+    file: str
+    """The path."""
+    name: str
+    """Its name in the file."""
+    made: Any
+    """The class or function."""
+    line: int
+    """The line of its definition."""
+
+    @property
+    def place(self) -> str:
+        """The file and the line in which it is defined."""
+        return f"{Path(self.file).name}:{self.line}"
+
+    def place_of(self, error: BaseException) -> str:
+        """The line of the file that raised an error, or else the line of the definition."""
+        line, trace = self.line, error.__traceback__
+        if isinstance(error, SyntaxError) and error.filename == self.file:
+            line = error.lineno or line
+        while trace is not None:
+            if trace.tb_frame.f_code.co_filename == self.file:
+                line = trace.tb_lineno
+            trace = trace.tb_next
+        return f"{Path(self.file).name}:{line}"
+
+    def __call__(self, *arguments: Any) -> Any:
+        """Call it.
+
+        Raises:
+            OwnCodeError: It raised an exception, or did not finish.
+        """
+        return self.calling(lambda: self.made(*arguments), f"in {self.name}", LEARNING_SECONDS_MAX)
+
+    def calling(self, call: Callable[[], Any], where: str, seconds: float) -> Any:
+        """Run user code with a time limit.
+
+        Args:
+            where: The context of the call, for messages.
+            seconds: The limit of CPU time.
+
+        Raises:
+            OwnCodeError: It raised an exception, or did not finish; the message names the line.
+        """
+        try:
+            return _limited(call, seconds)
+        except _TimeLimitExceeded as error:
+            sentence = f"did not finish within {seconds:g} s of CPU time"
+            raise OwnCodeError(f"{self.place_of(error)}: {sentence}, {where}") from None
+        except KeyboardInterrupt as error:
+            error.add_note(f"{self.place_of(error)}: did not finish, {where}")
+            raise
+        except (Exception, SystemExit) as error:
+            raise OwnCodeError(f"{self.place_of(error)}: {_words(error)}, {where}") from error
+
+    def fail(self, sentence: str, line: int | None = None) -> Never:
+        """Raise an error at a line of the file, by default that of the definition.
+
+        Raises:
+            OwnCodeError: Always.
+        """
+        place = self.place if line is None else f"{Path(self.file).name}:{line}"
+        raise OwnCodeError(f"{place}: {sentence}")
+
+    def refuse(self, wanted: str, found: str) -> Never:
+        """Raise an error for an unexpected return value.
+
+        Raises:
+            OwnCodeError: Always.
+        """
+        self.fail(f"expected {wanted} from {self.name}, found {found}")
+
+
+def own(text: str, *agreed: str, repeatable: bool = True) -> Own:
+    """Load a class or function from a user's file; each version of a file is executed once.
+
+    Args:
+        text: The path, optionally with ``:Name``.
+        agreed: The conventional names to try if `text` has none; the first that exists is used.
+        repeatable: Whether to block randomness and clocks; a model may draw its initial weights.
+
+    Raises:
+        OwnCodeError: The file is not allowed, fails to run, or does not define the name.
+    """
+    meant = reference(text)
+    if meant is None:
+        raise OwnCodeError(f"expected the path of a Python file, found '{shown(text)}'")
+    source = content(Path(meant.file))
+    if not code_is_allowed():
+        raise OwnCodeError(refusal_of(meant.file, source))
+    names, lines = _run(meant.file, source, repeatable)
+    for name in (meant.name,) if meant.name else agreed:
+        if name in names:
+            return Own(meant.file, name, names[name], lines.get(name, 1))
+    raise OwnCodeError(_missing(meant, agreed, lines))
+
+
+def words_in(name: str) -> frozenset[str]:
+    """The string literals of a user's file, including its phases; the file is not executed.
+
+    Raises:
+        OwnCodeError: The file is not valid Python.
+    """
+    meant = reference(name)
+    if meant is None:
+        return frozenset()
+    read = Own(meant.file, "", None, 1)
+    source = content(Path(meant.file))
+    tree = read.calling(lambda: ast.parse(source, meant.file), "when it was read", STEP_SECONDS_MAX)
+    found = (each.value for each in ast.walk(tree) if isinstance(each, ast.Constant))
+    return frozenset(each for each in found if isinstance(each, str))
+
+
+def refusal_of(file: str, source: bytes) -> str:
+    """The message for a file that is not allowed to run, with the remedy."""
+    return (
+        f"{Path(file).name} (SHA-256 {sha256(source).hex()}) is code, which would run with your "
+        "permissions; read it, and allow it with --allow-code"
+    )
+
+
+def content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
+    """The content of a scenario's file; for user code, the version that was read first.
+
+    Raises:
+        ScenarioError: It cannot be read.
+    """
+    if not is_own(file.name):
+        return read_bytes(file, str(file), size_max)
+    read, key = code_read(), str(file)
+    if key not in read:
+        read[key] = read_bytes(file, key, SOURCE_SIZE_MAX)
+    return read[key]
+
+
+def sources_of(names: Iterable[str]) -> Mapping[str, bytes]:
+    """The content of users' files by path, for worker processes."""
+    meant = (reference(each) for each in names)
+    return {each.file: content(Path(each.file)) for each in meant if each is not None}
+
+
+@lru_cache(FILES_MAX)
+def _run(file: str, source: bytes, repeatable: bool) -> tuple[Mapping[str, Any], Mapping[str, int]]:
+    """Execute a file; return its namespace, and the line of each class and function."""
+    module = ModuleType(f"tclearn_own_{Path(file).stem}_{sha256(source).hex()[:8]}")
+    if repeatable:
+        module.__dict__["__builtins__"] = repeatable_builtins()
+    sys.modules[module.__name__] = module  # dataclasses and pickle look there
+
+    def run() -> dict[str, int]:
+        tree = ast.parse(source, file)
+        exec(compile(tree, file, "exec"), module.__dict__)  # noqa: S102 (a person allowed it)
+        return {each.name: each.lineno for each in tree.body if isinstance(each, _DEFINITIONS)}
+
+    ran = Own(file, Path(file).name, None, 1)
+    running = threading.get_ident(), file
+    if running in _RUNNING:
+        ran.fail("starts a run when it is imported; put that under if __name__ == '__main__':")
+    _RUNNING.add(running)
+    try:
+        return vars(module), ran.calling(run, "when the file was run", LEARNING_SECONDS_MAX)
+    finally:
+        _RUNNING.remove(running)
+
+
+def _missing(meant: Reference, agreed: tuple[str, ...], lines: Mapping[str, int]) -> str:
+    """The message for a missing name, with the line of a similar one or the names defined."""
+    wanted = (meant.name,) if meant.name else agreed
+    near = [each for name in wanted for each in get_close_matches(name, lines, n=1, cutoff=0.5)]
+    there = f"did you mean '{near[0]}'?" if near else f"it has {', '.join(lines) or 'nothing'}"
+    what = " or ".join(f"'{shown(each)}'" for each in wanted)
+    place = f"{Path(meant.file).name}:{lines[near[0]] if near else 1}"
+    return f"{place}: expected a class or function {what}, found none; {there}"
+
+
+def _words(error: BaseException) -> str:
+    """The message of an exception, on one line."""
+    said = error.msg if isinstance(error, SyntaxError) else str(error)
+    said = shown(said.partition("\n")[0]) if len(said) > 300 else said.partition("\n")[0]
+    if isinstance(error, NondeterminismError):
+        return said
+    return f"{type(error).__name__}: {said}" if said else type(error).__name__
+
+
+def _limited(call: Callable[[], Any], seconds: float) -> Any:
+    """Call a function with a CPU time limit; only the main thread can be interrupted."""
+    if threading.current_thread() is not threading.main_thread():
+        return call()
+    _listen()
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds)
+    try:
+        return call()
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+
+
+@lru_cache(1)
+def _listen() -> None:
+    signal.signal(signal.SIGVTALRM, _end)
+
+
+def _end(_: int, __: FrameType | None) -> Never:
+    raise _TimeLimitExceeded

@@ -1,0 +1,133 @@
+"""Distributes the split data of a scenario over its rounds: arrivals, drift and withdrawals."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from tclearn.fl.data import Dataset, Division, Preparation, Samples, cohort_of, fitted_on
+from tclearn.fl.data.arrivals import blocks_by_date, blocks_by_rate, drifted, first_block
+from tclearn.fl.data.dataset import Labels, Rows
+from tclearn.fl.data.expert_sets import expert_rows
+from tclearn.fl.data.patient_groups import units_of
+from tclearn.fl.data.timeline import NEVER, Calendar, PatientIds, RecordSet, Timeline
+from tclearn.fl.errors import DataError
+
+from .consent import PatientIndex, homes_of, withdrawal_rounds
+from .errors import MisfitError
+from .rng import stream
+from .scenario import Scenario
+from .units import PPM
+
+
+def blocks_of(scenario: Scenario, dataset: Dataset, division: Division, seed: int) -> Labels:
+    """The block in which each row arrives, int64[n]."""
+    section, calendar = scenario.data.arrivals, _calendar(scenario)
+    if section is None or calendar is None:
+        return np.zeros(len(dataset), np.int64)
+    first = section.first_ppm / PPM
+    if dataset.days is not None:
+        return blocks_by_date(dataset.days, first, section.blocks_per_year)
+    if section.rate_ppm is None:
+        later = (1 - first) / max(1, calendar.arrived(scenario.rounds) - 1)
+    else:
+        later = section.rate_ppm / PPM / section.blocks_per_year
+    shift, chance = section.drift.population_ppm / PPM, stream(seed, "arrivals")
+    return blocks_by_rate(units_of(dataset), division, (first, later), shift, chance)
+
+
+def laid_out(
+    scenario: Scenario,
+    dataset: Dataset,
+    division: Division,
+    ids: PatientIds | None,
+    preparation: Preparation,
+    seed: int,
+) -> Timeline:
+    """The timeline of a scenario. Without `ids`, patients are numbered from 1.
+
+    Features are scaled by the first block alone: later ones are unknown at the start.
+
+    Raises:
+        DataError: A list of ids cannot be read, or the first block has no value of a column.
+        MisfitError: A list names an unknown patient, or a set would be empty.
+    """
+    section, calendar = scenario.data.arrivals, _calendar(scenario)
+    blocks, patients = blocks_of(scenario, dataset, division, seed), units_of(dataset).of_rows
+    names = (patients + 1).astype(np.str_) if ids is None else ids
+    index = PatientIndex(patients, names, blocks, homes_of(dataset, division, patients))
+    rounds, first = (
+        withdrawal_rounds(scenario, index, calendar, seed),
+        first_block(division, blocks),
+    )
+    division, experts = _experts_apart(scenario, division, patients, seed)
+    _check_first_block(scenario, first_block(division, blocks), rounds)
+    ready = fitted_on(dataset, first, preparation)
+    drift = 0.0 if section is None else section.drift.scanner / section.blocks_per_year
+    direction = stream(seed, "drift").normal(size=(2, len(ready.names)))
+
+    def records(rows: Rows) -> RecordSet:
+        features = ready.features(rows)
+        if drift:
+            features = drifted(features, blocks[rows].astype(np.float64) * drift, direction)
+        whose = None if dataset.patients is None else dataset.patients[rows]
+        gaps = np.isnan(dataset.measurements[rows]).mean(axis=1)
+        return RecordSet(
+            samples=Samples(features, dataset.labels[rows], whose, gaps),
+            ids=names[rows],
+            blocks=blocks[rows],
+            withdrawn_from=rounds[rows],
+            filled=1 - gaps,
+        )
+
+    return Timeline(
+        first=cohort_of(dataset, first, preparation),
+        train=tuple(records(each.train) for each in division.hospitals),
+        local=tuple(records(each.local) for each in division.hospitals),
+        global_set=records(division.global_rows),
+        test_set=records(division.test_rows),
+        calendar=calendar,
+        experts=tuple(map(records, experts)),
+        used=section is None or section.used,
+    )
+
+
+def _calendar(scenario: Scenario) -> Calendar | None:
+    section = scenario.data.arrivals
+    return None if section is None else Calendar(section.rounds_per_year, section.blocks_per_year)
+
+
+def _experts_apart(
+    scenario: Scenario, division: Division, patients: Labels, seed: int
+) -> tuple[Division, Sequence[Rows]]:
+    """The division without the experts' patients, and the rows of these by hospital."""
+    fraction_ppm, generator = scenario.data.expert_fraction_ppm, stream(seed, "experts")
+    if not fraction_ppm:
+        return division, ()
+    hospitals, experts = [], []
+    for rows in division.hospitals:
+        train = rows.train
+        try:
+            chosen = expert_rows(patients[train], fraction_ppm, generator)
+        except DataError as error:
+            raise MisfitError(("data", "expert_fraction"), str(error)) from None
+        hospitals.append(rows._replace(train=train[np.flatnonzero(~chosen)]))
+        experts.append(train[np.flatnonzero(chosen)])
+    return replace(division, hospitals=tuple(hospitals)), experts
+
+
+def _check_first_block(scenario: Scenario, first: Division, rounds: Labels) -> None:
+    """Later blocks may never reach the ledger, so the first must keep each set from being empty."""
+    for name, rows in _needed_sets(scenario, first):
+        if not len(rows):
+            raise MisfitError(("data", "arrivals", "first"), f"{name} would start empty; raise it")
+        if (rounds[rows] != NEVER).all():
+            what = f"{name} would lose every patient that it starts with"
+            raise MisfitError(("withdraw",), f"{what}; withdraw fewer, or start with more")
+
+
+def _needed_sets(scenario: Scenario, division: Division) -> Iterator[tuple[str, Rows]]:
+    yield "G", division.global_rows
+    for hospital, (train, local) in zip(scenario.hospitals, division.hospitals, strict=True):
+        yield f"the training set of {hospital}", train
+        yield f"the L of {hospital}", local

@@ -1,0 +1,109 @@
+"""Writes lines and tables to a terminal, or to a string without colours."""
+
+import re
+from collections.abc import Iterable, Sequence
+from io import StringIO
+from typing import Final
+
+import rich.table
+import rich.text
+from rich.console import Console
+from rich.style import Style
+
+from .humanize import printable
+from .parts import Facts, Part, Role, Span, Table, Text, Verbatim, spans
+
+PLAIN_WIDTH: Final = 120
+"""The width of tables in a string."""
+LABEL_MAX: Final = 32
+"""The widest column of names or numbers; a wider one contains prose."""
+PROSE_MIN: Final = 8
+"""The narrowest column of prose."""
+GAP: Final = 2
+"""Spaces between columns."""
+
+_COLOURS: Final[dict[Role | None, str]] = {
+    "accepted": "green",
+    "rejected": "red",
+    "undecided": "yellow",
+}
+
+
+def write(console: Console, part: Part) -> None:
+    """Print one part."""
+    match part:
+        case Table():
+            console.print(_table(part, console.width))
+        case Facts(rows):
+            width = max((len(name) for name, _ in rows), default=0)
+            for name, value in rows:
+                write(console, (f"{name:<{width}}  ", *spans(value)))
+        case Verbatim(text):
+            console.file.write(text)
+        case str() | Span() | tuple():
+            line = _styled(part)
+            # Commands and long paths stay on one line, so that they can be copied.
+            is_code = "tclearn " in line.plain or any(span.code for span in spans(part))
+            is_prose = not is_code and _longest_word(line) < console.width
+            console.print(line, soft_wrap=not (console.is_terminal and is_prose))
+
+
+def plain(parts: Iterable[Part]) -> str:
+    """Return the parts as a terminal would show them, without colours."""
+    text = StringIO()
+    console = Console(
+        file=text, width=PLAIN_WIDTH, soft_wrap=True, force_terminal=False, force_jupyter=False
+    )
+    for part in parts:
+        write(console, part)
+    return "\n".join(map(str.rstrip, text.getvalue().splitlines()))
+
+
+def _table(table: Table, width: int) -> rich.table.Table:
+    columns = [
+        [heading, *(row[index] for row in table.rows if index < len(row))]
+        for index, heading in enumerate(table.columns)
+    ]
+    gaps = GAP * (len(columns) - 1)
+    widths = _widths([list(map(_styled, cells)) for cells in columns], width - gaps)
+    drawn = rich.table.Table(
+        box=None, padding=(0, GAP, 0, 0), pad_edge=False, width=sum(widths) + gaps
+    )
+    for cells, size in zip(columns, widths, strict=True):
+        numbers = any(span.number for cell in cells for span in spans(cell))
+        drawn.add_column(
+            _styled(cells[0]), justify="right" if numbers else "left", width=size, overflow="fold"
+        )
+    for row in table.rows:
+        drawn.add_row(*map(_styled, row))
+    return drawn
+
+
+def _widths(columns: Sequence[Sequence[rich.text.Text]], room: int) -> list[int]:
+    """Narrow the widest columns first. Names and numbers stay whole, where rich would cut them."""
+    widths = [
+        max(1, *(min(cell.cell_len, max(room, 2 * LABEL_MAX)) for cell in cells))
+        for cells in columns
+    ]
+    words = [max(1, *map(_longest_word, cells)) for cells in columns]
+    tight = [PROSE_MIN if widths[at] > LABEL_MAX else word for at, word in enumerate(words)]
+    for least in (words, tight):
+        while sum(widths) > room and (
+            loose := [at for at, n in enumerate(least) if widths[at] > n]
+        ):
+            widths[max(loose, key=widths.__getitem__)] -= 1
+    return widths
+
+
+def _styled(text: Text) -> rich.text.Text:
+    line = rich.text.Text()
+    for span in spans(text):
+        faint = span.role == "neutral"
+        style = Style(color=_COLOURS.get(span.role), bold=span.bold or None, dim=faint or None)
+        line.append(printable(span.text), style)
+    return line
+
+
+def _longest_word(line: rich.text.Text) -> int:
+    """The length of the longest word; the first includes its indentation."""
+    return max(map(len, re.findall(r"^ *\S+|\S+", line.plain)), default=0)

@@ -1,0 +1,143 @@
+"""Files that a user names. They are written completely or not at all, and overwrite nothing."""
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import TextIO, TypeVar
+
+from tclearn.formatting.markup import PAGE_BEGINNING
+from tclearn.ledger.errors import LedgerError, StoreError
+from tclearn.ledger.storage.durability import create_file, open_regular, read_regular, replace_file
+
+T = TypeVar("T")
+
+
+INPUT_SIZE_MAX = 64 * 1024 * 1024
+"""The most bytes of an anchor, a policy or an earlier report."""
+
+
+def read_input(path: Path) -> bytes:
+    """The bytes of a small file that a user names.
+
+    Raises:
+        StoreError: It cannot be read or is too large.
+    """
+    try:
+        return read_regular(path, INPUT_SIZE_MAX)
+    except OSError as error:
+        raise StoreError(f"cannot read {path}: {error.strerror}") from None
+
+
+def parsed(parse: Callable[[bytes], T], path: Path) -> T:
+    """Read and parse a small file that a user names.
+
+    Raises:
+        StoreError: The file cannot be read or parsed; the message names it.
+    """
+    data = read_input(path)
+    try:
+        return parse(data)
+    except LedgerError as error:
+        raise StoreError(f"{path}: {error}") from None
+
+
+def write_new(files: dict[Path, bytes], option: str = "--out", *, parents: bool = False) -> None:
+    """Create files that belong together, and with `parents` their folders. Errors name `option`.
+
+    Raises:
+        StoreError: A file exists or cannot be written; then none is left behind.
+    """
+    for path in files:
+        check_new(path, option)
+    written: list[Path] = []
+    try:
+        for path, content in files.items():
+            if parents:
+                path.parent.mkdir(parents=True, exist_ok=True)
+            create_file(path, content)
+            written.append(path)
+    except OSError as error:
+        for each in written:
+            with suppress(OSError):
+                each.unlink()
+        raise cannot_write(path, error, option) from None
+
+
+@contextmanager
+def new_text(path: Path) -> Iterator[TextIO]:
+    """Open a new text file, which is removed if writing fails.
+
+    Raises:
+        StoreError: The file exists or cannot be written.
+    """
+    check_new(path)
+    try:
+        stream = path.open("x", encoding="utf-8", newline="")
+    except OSError as error:
+        raise cannot_write(path, error) from None
+    try:
+        with stream:
+            yield stream
+    except BaseException as error:
+        path.unlink(missing_ok=True)
+        if isinstance(error, OSError):
+            raise cannot_write(path, error) from None
+        raise
+
+
+def beside(directory: Path, suffix: str) -> Path:
+    """Return the sibling path named after a directory, plus a suffix. Also works for `.`."""
+    if directory.name in ("", ".."):
+        directory = directory.resolve()
+    return directory.parent / f"{directory.name}{suffix}"
+
+
+def check_new(path: Path, option: str = "--out") -> None:
+    """Check that a file does not exist, before long work begins.
+
+    Raises:
+        StoreError: It exists.
+    """
+    if path.exists() or path.is_symlink():
+        raise StoreError(f"{path} exists; give another file with {option}, or remove it")
+
+
+def write_page(path: Path, html: str, option: str = "--out") -> int:
+    """Write a page, replacing an earlier tclearn report; return its size in bytes.
+
+    Raises:
+        StoreError: Another file has this path, or the page cannot be written.
+    """
+    check_page(path, option)
+    # A folder name may contain bytes that are not text; they are escaped as in all output.
+    content = html.encode(errors="backslashreplace")
+    try:
+        replace_file(path, content)
+    except OSError as error:
+        raise cannot_write(path, error, option) from None
+    return len(content)
+
+
+def check_page(path: Path, option: str = "--out") -> None:
+    """Check that writing a page would overwrite no other file.
+
+    Raises:
+        StoreError: Another file has this path, or its folder is unusable.
+    """
+    if path.is_dir():
+        raise StoreError(f"cannot write {path}: it is a directory; give a file with {option}")
+    if not path.parent.is_dir():
+        raise StoreError(f"cannot write {path}: there is no directory {path.parent}; create it")
+    if path.exists() and not _is_page(path):
+        raise StoreError(f"{path} exists and is not a tclearn report; give another {option}")
+
+
+def cannot_write(path: Path, error: OSError, option: str = "--out") -> StoreError:
+    """The error of a file that cannot be written."""
+    return StoreError(f"cannot write {path}: {error.strerror}; give another place with {option}")
+
+
+def _is_page(path: Path) -> bool:
+    with suppress(OSError), open_regular(path) as file:
+        return file.read(len(PAGE_BEGINNING)) == PAGE_BEGINNING.encode()
+    return False

@@ -1,0 +1,80 @@
+"""Worker processes on this machine, for studies and calibration.
+
+Workers are spawned, because torch does not survive a fork. They leave Ctrl-C to their parent, and
+they exit with it, even if it is killed.
+"""
+
+import multiprocessing
+import os
+import signal
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future, ProcessPoolExecutor
+from typing import Final, ParamSpec, TypeVar
+
+from tclearn.config.permission import allow_code, code_is_allowed
+
+from .gc_tuning import collect_rarely
+
+WORKERS_MAX: Final = 1024
+"""The most worker processes."""
+POLL_S: Final = 0.2
+"""How long a parent waits for results before it checks whether to stop."""
+
+_Arguments = ParamSpec("_Arguments")
+_Result = TypeVar("_Result")
+
+
+class WorkerPool(ProcessPoolExecutor):
+    """Single-threaded workers, which may run users' code if their parent may."""
+
+    def __init__(self, workers: int) -> None:
+        context = multiprocessing.get_context("spawn")
+        super().__init__(workers, context, _initialise, (code_is_allowed(),))
+
+    def submit(
+        self,
+        fn: Callable[_Arguments, _Result],
+        /,
+        *args: _Arguments.args,
+        **kwargs: _Arguments.kwargs,
+    ) -> Future[_Result]:
+        """Schedule a call. A worker that this starts inherits a blocked SIGINT while it loads."""
+        before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+        try:
+            return super().submit(fn, *args, **kwargs)
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, before)
+
+    def close(self) -> None:
+        """Kill the workers; unfinished calls are lost."""
+        processes = list((self._processes or {}).values())  # no public name before Python 3.14
+        self.shutdown(wait=False, cancel_futures=True)
+        for process in processes:
+            process.kill()
+        for process in processes:
+            process.join()
+
+
+def usable_cpus() -> int:
+    """How many processors this process may use."""
+    if hasattr(os, "sched_getaffinity"):
+        return len(os.sched_getaffinity(0))
+    return os.cpu_count() or 1
+
+
+def _initialise(code_allowed: bool) -> None:
+    allow_code(code_allowed)
+    collect_rarely()
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    for library in ("OMP", "MKL", "OPENBLAS"):
+        os.environ[f"{library}_NUM_THREADS"] = "1"
+    threading.Thread(target=_exit_with_parent, daemon=True).start()
+
+
+def _exit_with_parent() -> None:
+    parent = multiprocessing.parent_process()
+    if parent is not None:
+        parent.join()
+        os._exit(1)

@@ -1,0 +1,77 @@
+"""The API for custom protocols: write a file with a class `Protocol`.
+
+    class Protocol:
+        def __init__(self, me): ...     # which hospital it is, and whom it trusts: `Me`
+        def step(self, event): ...      # takes an input in, returns what is to be done
+
+Inputs are `Begin`, `Justified`, `Receive`, `TimerExpired` and, after a crash, `Recall`. Outputs are
+``say(Message(…))``, `Externalize`, `SetTimer`, `CancelTimer` and `Reject`. docs/own-code.md is the
+guide, and examples/ has Tendermint and HotStuff.
+"""
+
+import sys
+from dataclasses import dataclass, field
+
+from tclearn.consensus import messages
+from tclearn.consensus.messages import (
+    Begin,
+    CancelTimer,
+    Justified,
+    Output,
+    Recall,
+    Receive,
+    Reject,
+    TimerExpired,
+)
+from tclearn.consensus.statements import Growing, Message, OwnStatement
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.engine.node_config import Me
+
+__all__ = [
+    "Begin",
+    "CancelTimer",
+    "Externalize",
+    "Growing",
+    "Justified",
+    "Me",
+    "Message",
+    "Recall",
+    "Receive",
+    "Reject",
+    "SetTimer",
+    "TimerExpired",
+    "say",
+]
+
+
+def _line() -> int:
+    """The line of the user's file that makes an output, for messages about it."""
+    return sys._getframe(2).f_lineno
+
+
+@dataclass(frozen=True, slots=True)
+class _Record(messages.Record):
+    line: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Externalize(messages.Externalize):
+    """The slot is decided: `slot`, `value`."""
+
+    line: int = field(default_factory=_line, repr=False, compare=False)
+
+
+@dataclass(frozen=True, slots=True)
+class SetTimer(messages.SetTimer):
+    """Wake this hospital later: `slot`, `timer` (a name), `delay_us`."""
+
+    line: int = field(default_factory=_line, repr=False, compare=False)
+
+
+def say(message: OwnStatement, *supporting: tuple[NodeId, OwnStatement]) -> tuple[Output, ...]:
+    """Sign a message, record it, and send it to all other hospitals.
+
+    Args:
+        supporting: Messages of others, with their authors, that receivers process first.
+    """
+    return _Record(message, sys._getframe(1).f_lineno), messages.Broadcast(message, supporting)

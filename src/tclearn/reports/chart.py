@@ -1,0 +1,199 @@
+"""Charts as values, independent of how they are drawn.
+
+`vega` describes them in the language of Vega-Lite, `drawing` draws that for a page and for a paper.
+Colours are roles (`palette`). Texts are plain text.
+"""
+
+from dataclasses import dataclass
+from typing import Literal, TypeAlias
+
+from tclearn.formatting.parts import Role
+
+Place: TypeAlias = float | int | str
+"""A position on an axis: a number, or the name of a category."""
+Look: TypeAlias = Literal["line", "points", "line+points", "steps", "theory"]
+"""The style of a line; ``theory`` is dashed, and never a measurement."""
+Symbol: TypeAlias = Literal["circle", "cross", "diamond", "square"]
+
+
+@dataclass(frozen=True, slots=True)
+class ChartAxis:
+    """One axis of a figure."""
+
+    title: str
+    """The quantity, with its unit."""
+    low: float | None = None
+    """The lower end; None to fit the values."""
+    high: float | None = None
+    """The upper end; None to fit the values."""
+    percent: bool = False
+    """Whether its values are fractions, shown as percentages."""
+    whole: bool = False
+    """Whether its values are integers."""
+    log: bool = False
+    """Whether its scale is logarithmic."""
+
+
+@dataclass(frozen=True, slots=True)
+class Line:
+    """One data series."""
+
+    name: str
+    """Its legend entry; empty for none."""
+    x: tuple[float, ...]
+    """The positions."""
+    y: tuple[float | None, ...]
+    """The values; None is a gap."""
+    role: Role
+    """Its colour."""
+    look: Look = "line+points"
+    """Its style."""
+    symbol: Symbol = "circle"
+    """The symbol of its points."""
+    low: tuple[float | None, ...] = ()
+    """Lower ends of the intervals, one for each place; empty if there are none."""
+    high: tuple[float | None, ...] = ()
+    """Upper ends of the intervals."""
+    notes: tuple[str, ...] = ()
+    """A tooltip for each point; may be empty."""
+    size: float = 1.0
+    """The size of its points; larger ones stay visible behind others at the same position."""
+
+
+@dataclass(frozen=True, slots=True)
+class Band:
+    """A labelled interval of the horizontal axis."""
+
+    name: str
+    start: float
+    end: float
+
+
+@dataclass(frozen=True, slots=True)
+class LineChart:
+    """Lines and points over two axes."""
+
+    key: str
+    """A stable id, used for its file and its anchor in the page."""
+    title: str
+    """A short title."""
+    about: str
+    """A caption of one or two sentences."""
+    x: ChartAxis
+    """The horizontal axis."""
+    y: ChartAxis
+    """The vertical axis."""
+    lines: tuple[Line, ...]
+    """The data series."""
+    bands: tuple[Band, ...] = ()
+    """The intervals shaded behind the lines."""
+
+
+@dataclass(frozen=True, slots=True)
+class Bars:
+    """One bar for each category."""
+
+    name: str
+    """Their legend entry."""
+    values: tuple[float | None, ...]
+    """Their lengths, in the order of the categories."""
+    role: Role
+    """Their colour."""
+    notes: tuple[str, ...] = ()
+    """A tooltip for each bar; may be empty."""
+    low: tuple[float | None, ...] = ()
+    """Lower ends of the intervals, one for each bar; empty if there are none."""
+    high: tuple[float | None, ...] = ()
+    """Upper ends of the intervals."""
+
+
+@dataclass(frozen=True, slots=True)
+class BarChart:
+    """Bars over categories."""
+
+    key: str
+    """A stable id, used for its file and its anchor in the page."""
+    title: str
+    """A short title."""
+    about: str
+    """The caption."""
+    x: ChartAxis
+    """The axis of the categories."""
+    y: ChartAxis
+    """The axis of the lengths."""
+    categories: tuple[Place, ...]
+    """The names of the categories."""
+    bars: tuple[Bars, ...]
+    """The data series, each with one bar for each category."""
+    stacked: bool = False
+    """Whether the bars of one category are stacked."""
+    lying: bool = False
+    """Whether the bars are horizontal, for categories with long names."""
+
+
+@dataclass(frozen=True, slots=True)
+class HeatMap:
+    """A table of numbers as colours."""
+
+    key: str
+    """A stable id, used for its file and its anchor in the page."""
+    title: str
+    """A short title."""
+    about: str
+    """The caption."""
+    x: ChartAxis
+    """The axis of the columns."""
+    y: ChartAxis
+    """The axis of the rows, the first one on top."""
+    columns: tuple[str, ...]
+    """Names of the columns."""
+    rows: tuple[str, ...]
+    """Names of the rows."""
+    values: tuple[tuple[float | None, ...], ...]
+    """By row and column; None is a gap."""
+    unit: ChartAxis
+    """The quantity that the colour shows."""
+    marks: tuple[tuple[str, ...], ...] = ()
+    """The text on each cell; may be empty."""
+    notes: tuple[tuple[str, ...], ...] = ()
+    """A tooltip for each cell; may be empty."""
+
+
+@dataclass(frozen=True, slots=True)
+class GraphNode:
+    """A node of a graph."""
+
+    name: str
+    """Its label."""
+    x: float
+    """Its horizontal position, in any unit."""
+    y: float
+    """Its vertical position, upwards."""
+    kind: str
+    """Its legend entry; nodes of one kind have the same style."""
+    role: Role
+    """Its colour."""
+    symbol: Symbol
+    """Its symbol."""
+    note: str = ""
+    """Its tooltip."""
+
+
+@dataclass(frozen=True, slots=True)
+class Graph:
+    """A directed graph."""
+
+    key: str
+    """A stable id, used for its file and its anchor in the page."""
+    title: str
+    """A short title."""
+    about: str
+    """The caption."""
+    points: tuple[GraphNode, ...]
+    """The nodes."""
+    edges: tuple[tuple[int, int], ...]
+    """Pairs of node indices: source and target."""
+
+
+Chart: TypeAlias = LineChart | BarChart | HeatMap | Graph
+"""Any kind of chart."""

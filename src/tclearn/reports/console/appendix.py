@@ -1,0 +1,141 @@
+"""The appendix of a study as tables and JSON."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict
+
+from tclearn.analysis.leakage.matrix import ObserverRow
+from tclearn.formatting.humanize import duration, percent, seconds, size
+from tclearn.formatting.parts import Facts, Output, Part, Table, bold, dim
+from tclearn.simulation.runs.summary_text import cheat_rows
+from tclearn.studies.papers import published_results as paper
+from tclearn.studies.papers.appendix import Measurements
+from tclearn.studies.papers.levels import ObservedCell, observe_cells
+from tclearn.studies.papers.published_crypto import ENCRYPTED
+from tclearn.studies.papers.published_protocol import Cheat, ServerRun
+from tclearn.studies.papers.zkfl_pq import AblationRow, OurRun, compare_with_paper
+from tclearn.studies.plan import StudyPlan
+from tclearn.studies.schema import AppendixSection
+
+
+def appendix_output(section: AppendixSection, plan: StudyPlan, saved: Measurements) -> Output:
+    """Make the measurements that are not saved yet, and show all."""
+    if section.kind == "observers":
+        cells = observe_cells(plan, saved)
+        return Output(["", *_observers(cells)], [asdict(each) for each in cells])
+    found = compare_with_paper(section, plan.study.seed, saved)
+    tables = (
+        _results(found.protocols),
+        _cheats(found.cheats, found.protocols["zkfl-pq-he"]),
+        _ablation(found.ablation),
+        _stages(found.protocols),
+        _security(found.protocols),
+    )
+    return Output([part for table in tables for part in ("", *table)], asdict(found))
+
+
+def _observers(cells: Sequence[ObservedCell]) -> Iterator[Part]:
+    yield bold("Data readable by each observer, in the first replication of each cell")
+    rows = [
+        (
+            each.label,
+            *map(_reads, (each.listener, each.auditor)),
+            str(each.member_updates),
+            percent(each.test_score),
+            seconds(each.round_us),
+            size(each.round_bytes),
+        )
+        for each in cells
+    ]
+    yield Table(("", "eavesdropper", "auditor", "one member", "on T", "per round", "sent"), rows)
+    yield dim("eavesdropper, auditor: models, individual updates. Time is simulated.")
+    yield dim("one member: the most updates of others that a member reads within the protocol.")
+    yield dim("A malicious member can decrypt all updates under a joint key.")
+
+
+def _reads(seen: ObserverRow) -> str:
+    return f"{seen.models}, {seen.updates} of {seen.updates_of}"
+
+
+def _results(protocols: Mapping[str, OurRun]) -> Iterator[Part]:
+    yield bold("The paper's experiment: one of five hospitals submits noise")
+    rows: list[Sequence[str]] = []
+    for name, run in protocols.items():
+        if name in paper.PROTOCOLS:
+            rows.append((name, "paper", *paper.PROTOCOLS[name].results))
+        loss = "-" if run.loss is None else f"{run.loss:.3g}"
+        refused = f"{run.detected} of {run.poisoned}" + (", convicted" if run.convicted else "")
+        costs = seconds(run.round_us), size(run.round_bytes)
+        rows.append((name, "here", percent(run.test_score), loss, refused, *costs))
+    yield Table(("protocol", "", "accuracy", "loss", "noise refused", "per round", "sent"), rows)
+    yield dim("paper: quoted; wall time, uploads only, and of ZKFL-PQ only the encrypted 0.5 %.")
+    yield dim("here: simulated time, all messages, loss on G. A model that overflows is refused.")
+
+
+def _cheats(cheats: Mapping[Cheat, ServerRun], joint_key: OurRun) -> Iterator[Part]:
+    yield bold("The paper's own proof and encryption, run here")
+    rows = [
+        (cheat.value, f"{run.detected} of {run.poisoned}", percent(run.test_score))
+        for cheat, run in cheats.items()
+    ]
+    yield Table(("the attacker", "noise refused", "accuracy"), rows)
+    run = cheats[Cheat.NONE]
+    zeros = percent(1e6 * run.zeros / (ENCRYPTED * run.honest))
+    yield f"Of the {ENCRYPTED} encrypted parameters of honest updates, {zeros} are rounded to zero."
+    if joint_key.cheats is not None:
+        yield from ("", bold("Attacks that our zkfl-pq-he does not stop"))
+        yield Facts(list(cheat_rows(joint_key.cheats)))
+
+
+def _ablation(ablation: Sequence[AblationRow]) -> Iterator[Part]:
+    yield bold("Detection and false positives")
+    rows = [
+        (
+            f"{each.experiment.norm_bound:g}",
+            str(each.experiment.attackers),
+            paper.ABLATION.get((each.experiment.norm_bound, each.experiment.attackers), "-"),
+            _refused(each.published),
+            _refused(each.ours),
+            f"{each.ours.accepted} of {each.experiment.rounds}",
+            percent(each.ours.test_score),
+        )
+        for each in ablation
+    ]
+    columns = ("tau", "attackers", "paper", "its protocol here", "zkfl-pq", "models", "accuracy")
+    yield Table(columns, rows)
+    yield dim("poisoned updates refused, honest updates refused or clipped.")
+    yield dim("models, accuracy: of zkfl-pq, which tolerates one attacker among five hospitals.")
+
+
+def _refused(run: ServerRun | OurRun) -> str:
+    return f"{run.detected}/{run.poisoned}, {run.false_alarms}/{run.honest}"
+
+
+def _stages(protocols: Mapping[str, OurRun]) -> Iterator[Part]:
+    yield bold("Computing time per round, all hospitals")
+    times = [run.stage_us for run in protocols.values()]
+    rows = [
+        (
+            stage,
+            paper.STAGES.get(stage, "-"),
+            *(duration(each[stage]) if stage in each else "-" for each in times),
+        )
+        for stage in dict.fromkeys(stage for each in times for stage in each)
+    ]
+    yield Table(("stage", "paper", *protocols), rows)
+    yield dim("Our times come from the cost profile, which leaves out the transport's encryption.")
+
+
+def _security(protocols: Mapping[str, OurRun]) -> Iterator[Part]:
+    yield bold("Six measures of security")
+
+    def cell(protocol: str, index: int, measure: str) -> str:
+        ours, quoted = percent(protocols[protocol].security[measure]), paper.PROTOCOLS.get(protocol)
+        return ours if quoted is None else f"{ours} ({10 * quoted.dimensions[index]})"
+
+    rows = [
+        (measure, *(cell(protocol, index, measure) for protocol in protocols))
+        for index, measure in enumerate(protocols["plain"].security)
+    ]
+    yield Table(("measure", *protocols), rows)
+    yield dim("Measured here, secrecy against outsiders; the paper's values are in brackets.")
+    yield dim("Our first two count signatures and consensus, which the paper's protocols lack.")

@@ -1,0 +1,154 @@
+"""Audits, anchors and evidence as text and JSON."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+from tclearn.formatting.humanize import plural, short_digest
+from tclearn.formatting.parts import Facts, Output, Part, Span, Table, bad, good, unsure
+from tclearn.formatting.shell import command_line, shell_word
+from tclearn.ledger.audit import AuditReport, Judgement
+from tclearn.ledger.audit.attribution import charges
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.evidence.verify import Conviction
+from tclearn.ledger.format.checkpoint import format_note
+from tclearn.ledger.transparency.anchor import Anchor
+
+from ..audit_report import Place, checked, convicted, coverage, found, ignored_files
+
+
+def audit_output(
+    report: AuditReport, place: Place, evidence: Sequence[str] = (), page: Path | None = None
+) -> Output:
+    """Show an audit, with the evidence files and the report that were written."""
+    written = [] if page is None else [f"report {shell_word(str(page))}"]
+    data = _as_json(report, place) | {"evidence": list(evidence)}
+    return Output([*_parts(report, place), *written], data, report.exit_status)
+
+
+def _as_json(report: AuditReport, place: Place) -> dict[str, Any]:
+    return {
+        "verdict": report.judgement.value,
+        "level": report.level.value,
+        "findings": [asdict(finding) for finding in report.findings],
+        "replicas": [
+            {
+                "node": replica.node,
+                "verdict": replica.judgement.value,
+                "height": replica.height,
+                "chain_head": replica.chain_head,
+                "size": replica.size,
+                "root": replica.root,
+                "covered": asdict(replica.covered),
+            }
+            for replica in report.replicas
+        ],
+        "missing": list(report.missing),
+        "culprits": [
+            asdict(each) | {"check": place.check(each)}
+            for each in charges(report.findings, report.recorded)
+        ],
+        "checked": asdict(report.counters),
+        "consent": None if report.consent is None else asdict(report.consent),
+        "replayed": report.replayed,
+        "not_ruled_out": list(report.not_ruled_out),
+        "passed_over": list(report.passed_over),
+    }
+
+
+def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
+    head, *rows = coverage(report)
+    yield Table(head, [(node, _coloured(verdict), *rest) for node, verdict, *rest in rows])
+    yield ""
+    yield from checked(report)
+    for sentence in found(report, place):
+        yield bad("finding"), f" {sentence}"
+    yield from ignored_files(report)
+    if charged := tuple(convicted(report, place)):
+        yield from ("", "proven faulty:")
+    for sentence, command in charged:
+        yield from (f"  - {sentence}", f"    {command}")
+    if report.not_ruled_out:
+        yield from ("", "not ruled out by this audit:")
+    for sentence in report.not_ruled_out:
+        yield f"  - {sentence}"
+    yield from ("", _coloured(report.judgement.value))
+
+
+def _coloured(verdict: str) -> Span:
+    return {Judgement.VALID.value: good, Judgement.INVALID.value: bad}.get(verdict, unsure)(verdict)
+
+
+def anchor_output(anchor: Anchor, path: Path, run: Path) -> Output:
+    """Show an anchor that was written, and how to use it."""
+    rows = [
+        (
+            each.replica,
+            str(each.size),
+            short_digest(each.root.hex()),
+            plural(len(each.note.cosignatures), "hospital"),
+        )
+        for each in anchor.replicas
+    ]
+    facts = [
+        ("anchor", f"{shell_word(str(path))}: keep it out of reach of the run's operator"),
+        ("chain", anchor.chain_id.hex()),
+        ("later", command_line(["tclearn", "audit", str(run), "--anchor", str(path)])),
+    ]
+    table = Table(("replica", "blocks", "root", "cosigned by"), rows)
+    return Output([table, "", Facts(facts)], _anchor_json(anchor, path))
+
+
+def _anchor_json(anchor: Anchor, path: Path) -> dict[str, Any]:
+    return {
+        "anchor": str(path),
+        "chain_id": anchor.chain_id.hex(),
+        "replicas": [
+            {
+                "replica": each.replica,
+                "size": each.size,
+                "root": each.root.hex(),
+                "chain_head": each.chain_head.hex(),
+                "cosignatures": len(each.note.cosignatures),
+                "note_bytes": len(format_note(each.note)),
+            }
+            for each in anchor.replicas
+        ],
+    }
+
+
+def evidence_output(outcome: Conviction | Violation) -> Output:
+    """Show what an evidence file proves, or why it proves nothing."""
+    if isinstance(outcome, Violation):
+        return Output([str(outcome), "", unsure("not proven")], _evidence_json(outcome), 1)
+    lines = [
+        f"{outcome.code} in slot {outcome.slot}",
+        f"proven faulty by their own signatures: {', '.join(outcome.culprits) or 'nobody'}",
+        outcome.explanation,
+    ]
+    return Output([*lines, "", bad("proven")], _evidence_json(outcome))
+
+
+def _evidence_json(outcome: Conviction | Violation) -> dict[str, Any]:
+    if isinstance(outcome, Violation):
+        return {
+            "verdict": "not proven",
+            "misconduct": None,
+            "slot": None,
+            "culprits": [],
+            "explanation": str(outcome),
+            "code": outcome.code,
+            "expected": outcome.expected,
+            "found": outcome.found,
+        }
+    return {
+        "verdict": "proven",
+        "misconduct": outcome.misconduct.value,
+        "slot": outcome.slot,
+        "culprits": list(outcome.culprits),
+        "explanation": outcome.explanation,
+        "code": outcome.code,
+        "expected": None,
+        "found": None,
+    }

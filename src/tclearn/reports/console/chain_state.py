@@ -1,0 +1,110 @@
+"""The members and the data of a coalition at one point of its ledger."""
+
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Any
+
+from tclearn.crypto.digest import sha256
+from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.formatting.humanize import seconds, short_digest
+from tclearn.formatting.parts import Output, Table
+from tclearn.ledger.data_commitments import RecordedBlock
+from tclearn.ledger.state import ChainState
+from tclearn.simulation.runs.chain_position import year_of
+
+_ROUNDED = (
+    "Counts are those on arrival, rounded up to tens for each block. Height, quality and root are "
+    "those of the newest block; --json lists all."
+)
+
+
+def members_output(state: ChainState) -> Output:
+    """Show the members that decide the next slot, and the former members."""
+    members: list[dict[str, Any]] = [
+        {
+            "hospital": node,
+            "status": _status(state, node),
+            "since": _joined_at(state, node),
+            "key_sha256": sha256(state.members.nodes[node].raw).hex(),
+        }
+        for node in sorted(state.members.nodes, key=natural)
+    ]
+    ever = {node for each in state.memberships for node in each.nodes}
+    former = sorted(ever - state.members.nodes.keys(), key=natural)
+    rows = [
+        (each["hospital"], each["status"], str(each["since"]), short_digest(each["key_sha256"]))
+        for each in members
+    ]
+    table = Table(("hospital", "status", "member since height", "voting key"), rows)
+    left = ["", f"former members: {', '.join(former)}"] if former else []
+    data = _point(state) | {"members": members, "former": former}
+    return Output([_heading(state), "", table, *left], data)
+
+
+def _status(state: ChainState, node: NodeId) -> str:
+    if node not in state.excluded:
+        return "active"
+    if node in state.convicted:
+        return "convicted"
+    return "quarantined" if node in state.quarantined else "failed a review"
+
+
+def _joined_at(state: ChainState, node: NodeId) -> int:
+    since = 0
+    for each in reversed(state.memberships):
+        if node not in each.nodes:
+            break
+        since = each.since - 1
+    return since
+
+
+def data_output(state: ChainState) -> Output:
+    """Show the data that the members may train on in the next round, and G."""
+    nodes, holdings = sorted(state.members.nodes, key=natural), state.holdings
+    counts = {node: state.consented.get(node, 0) for node in nodes}
+    data = _point(state) | {"rows": counts, "blocks": None, "global_blocks": None}
+    if holdings is None:
+        table = Table(("hospital", "training rows"), [(node, str(counts[node])) for node in nodes])
+        return Output([_heading(state), "", table, "", "This ledger has no blocks of data."], data)
+    owned = {node: holdings.hospitals.get(node, ()) for node in nodes}
+    rows = [
+        _totals(name, each) for name, each in (*owned.items(), ("G", holdings.global_set)) if each
+    ]
+    columns = ("set", "blocks", "rows", "patients", "height", "quality", "root")
+    data["blocks"] = {node: _listed(each) for node, each in owned.items()}
+    data["global_blocks"] = _listed(holdings.global_set)
+    return Output([_heading(state), "", Table(columns, rows), "", _ROUNDED], data)
+
+
+def _totals(name: str, blocks: Sequence[RecordedBlock]) -> tuple[str, ...]:
+    newest = blocks[-1]
+    return (
+        name,
+        str(len(blocks)),
+        str(sum(each.block.rows for each in blocks)),
+        str(sum(each.block.patients for each in blocks)),
+        str(newest.height),
+        f"{newest.block.quality} %" if newest.block.rows else "-",
+        short_digest(newest.block.root.hex()),
+    )
+
+
+def _listed(blocks: Sequence[RecordedBlock]) -> list[dict[str, Any]]:
+    return [
+        asdict(each.block) | {"root": each.block.root.hex(), "height": each.height}
+        for each in blocks
+    ]
+
+
+def _point(state: ChainState) -> dict[str, Any]:
+    return {
+        "height": state.height,
+        "round": state.round_count,
+        "year": year_of(state),
+        "time_us": state.time_us,
+    }
+
+
+def _heading(state: ChainState) -> str:
+    year = f", year {year_of(state)}" if year_of(state) else ""
+    return f"height {state.height}, round {state.round_count}{year}, at {seconds(state.time_us)}"

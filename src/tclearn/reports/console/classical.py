@@ -1,0 +1,49 @@
+"""The classical six steps as text and JSON."""
+
+from dataclasses import asdict
+from typing import Final
+
+from tclearn.crypto.pki import ClassicalSuite
+from tclearn.formatting.humanize import percent, size
+from tclearn.formatting.parts import Facts, Output, Part, Table, bad, good
+from tclearn.studies.papers.classical import SOURCES, ClassicalRun
+from tclearn.studies.papers.six_steps import ClassicalStep
+
+_SUITES: Final = {
+    ClassicalSuite.CLASSICAL: "X25519, ECDSA P-256",
+    ClassicalSuite.POST_QUANTUM: "ML-KEM-768, ML-DSA-65",
+}
+_STEPS: Final = {
+    ClassicalStep.CERTIFICATE: ("I    certificate of the learner", "another authority"),
+    ClassicalStep.SESSION_KEY: ("II   session keys", "one bit flipped"),
+    ClassicalStep.BATCH: ("III  encrypted batches", "one bit flipped"),
+    ClassicalStep.HASH: ("IV   hashes of the batches", "one bit flipped"),
+    ClassicalStep.SIGNATURE: ("V    signatures of the hashes", "one bit flipped"),
+    ClassicalStep.MODEL: ("VI   signed model", "another model and hash"),
+}
+"""The data of each step, and the attacker's way to tamper with it."""
+
+
+def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> Output:
+    """Show the steps, and the number of records that each party has read."""
+    rows = [
+        (
+            *_STEPS[each.step],
+            good("refused") if each.refusal else bad("accepted"),
+            size(each.size_bytes),
+        )
+        for each in run.steps
+    ]
+    today = f"read {run.recorder_reads} of {run.records} records today"
+    learned = f"read {run.learner_reads} of {run.records} records"
+    facts = [
+        *([("refused", run.refused)] if run.refused else []),
+        ("model", f"{percent(run.test_score)} on held-out records"),
+        ("eavesdropper", f"{today}, {run.recorder_reads_later} once X25519 is broken"),
+        ("learner", f"{learned}; in `tclearn run quickstart` no record leaves its hospital"),
+    ]
+    title = f"{cohort}: {len(SOURCES)} sources, one learner; {_SUITES[suite]}, AES-256-GCM, SHA-256"
+    table = Table(("step", "tampering", "result", "sent"), rows)
+    parts: list[Part] = [title, "", table, "", Facts(facts)]
+    status = 0 if all(each.refusal for each in run.steps) else 1
+    return Output(parts, {"cohort": cohort, "suite": suite.value, **asdict(run)}, status)

@@ -1,0 +1,97 @@
+"""A comparison of runs as a table and as JSON."""
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from tclearn.analysis.replay.comparison import Comparison, ComparisonRow, Value
+from tclearn.formatting.humanize import percent, seconds
+from tclearn.formatting.parts import Output, Part, Table, Text, bad, bold, dim, good
+
+VALUE_WIDTH_MAX = 40
+"""Characters of a value that the table shows; ``--json`` has all."""
+
+
+def comparison_output(comparison: Comparison) -> Output:
+    """Show runs side by side."""
+    return Output(_parts(comparison), _as_json(comparison))
+
+
+def _as_json(comparison: Comparison) -> dict[str, Any]:
+    parting = comparison.parting
+    return {
+        "runs": list(comparison.runs),
+        "sections": {
+            name: [
+                {
+                    "name": line.name,
+                    "unit": line.unit,
+                    "values": list(line.values),
+                    "best": list(line.best),
+                    "worst": list(line.worst),
+                }
+                for line in lines
+            ]
+            for name, lines in comparison.sections.items()
+        },
+        "parting": None
+        if parting is None
+        else {
+            "replica": parting.replica,
+            "common_height": parting.common_height,
+            "height": parting.height,
+            "sentence": parting.sentence,
+        },
+    }
+
+
+def _parts(comparison: Comparison) -> Iterator[Part]:
+    rows: list[Sequence[Text]] = []
+    for name, lines in comparison.sections.items():
+        if lines:
+            rows.append([bold(name)])
+        rows += [[f"  {line.name}", *_cells(line)] for line in lines]
+    yield Table(("", *_run_names(comparison.runs)), rows)
+    if not comparison.sections["scenario"]:
+        yield from ("", "the scenarios are the same")
+    if comparison.parting is not None:
+        yield from ("", comparison.parting.sentence)
+    yield from ("", dim("+ best, - worst of three or more; costs are summed over all hospitals"))
+
+
+def _run_names(runs: Sequence[str]) -> list[str]:
+    """The folder names if they are distinct, or else the paths."""
+    names = [Path(each).name for each in runs]
+    return names if len(set(names)) == len(names) else list(runs)
+
+
+def _cells(line: ComparisonRow) -> Iterator[Text]:
+    worst = line.worst if len(line.values) > 2 else ()
+    for number, value in enumerate(line.values):
+        text = _value(value, line)
+        if number in line.best:
+            yield good(f"{text} +")
+        else:
+            yield bad(f"{text} -") if number in worst else text
+
+
+def _value(value: Value, line: ComparisonRow) -> str:
+    """Format a value."""
+    if value is None:
+        return "-"
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    if isinstance(value, str):
+        cut = len(value) > VALUE_WIDTH_MAX
+        return value[: VALUE_WIDTH_MAX - 1] + "…" if cut else value
+    match line.unit:
+        case "ppm":
+            return percent(int(value))
+        case "us":
+            return seconds(int(value))
+        case "loss":
+            return f"{value:.4g}"
+        case "bytes":
+            return f"{value:,} B"
+        case "count" | "text":
+            return str(value)

@@ -1,0 +1,234 @@
+"""An exploration, or one of its cases, as text and JSON."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass
+from decimal import Decimal
+from typing import Any
+
+from tclearn.analysis.exploration.findings import CaseTrace, Found
+from tclearn.analysis.exploration.schedules import witness
+from tclearn.analysis.exploration.schedules.execution import Testbed
+from tclearn.analysis.exploration.schedules.schedule import Schedule, parse_schedule
+from tclearn.analysis.exploration.searches import Exploration
+from tclearn.analysis.exploration.twins.case import Case, parse_case
+from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.lockstep import Lockstep
+from tclearn.analysis.exploration.twins.search import CaseCount
+from tclearn.analysis.exploration.twins.space import Bounds, Space
+from tclearn.analysis.exploration.twins.trace import trace
+from tclearn.config.permission import code_is_allowed
+from tclearn.config.scenario import Scenario
+from tclearn.formatting.humanize import plural
+from tclearn.formatting.parts import Facts, Output, Part, expectation, good, unsure
+from tclearn.formatting.shell import command_line
+from tclearn.simulation.consensus_only.properties import Property, Violation
+from tclearn.studies.bounds.quorums import quorums_of
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExplorationView:
+    """Shows the results of exploring one system."""
+
+    scenario: Scenario
+    testbed: Testbed
+    pace: Pace
+    termination: bool
+    """Whether a run without a decision is a violation."""
+    source: str
+    """The scenario as the user named it."""
+    overrides: Sequence[str]
+
+    def search(
+        self,
+        done: Exploration,
+        faulty: int,
+        bounds: Bounds | None,
+        cpu_s: float,
+        stopped_by: int | None,
+    ) -> Output:
+        """Show what each search covered, and the violation if one was found."""
+        if done.found is not None:
+            ending, result = "violated", self._violation(done.found)
+        elif stopped_by is not None:
+            ending = "interrupted"
+            result = Output([(unsure(ending), ": nothing violated so far")], None, 128 + stopped_by)
+        else:
+            ending = "exhausted" if done.complete else "sampled"
+            result = self._nothing_found(done, faulty)
+        twins = done.twins or CaseCount(Space(self.testbed.system, bounds).size if bounds else 0)
+        data = {
+            "scenario": self.scenario.name,
+            "protocol": self.scenario.protocol.name,
+            "hospitals": list(self.testbed.hospitals),
+            "seed": self.scenario.seed,
+            "bounds": {"faulty": faulty, **(self._twins_bounds(bounds) if bounds else {})},
+            "status": ending,
+            "cases": {
+                "space": twins.size,
+                "explored": twins.explored,
+                "undecided": twins.undecided,
+            },
+            "guided": done.guided and asdict(done.guided),
+            "systematic": done.systematic and asdict(done.systematic),
+            "speed": {
+                "cpu_seconds": round(cpu_s, 3),
+                "cases_per_second": round(twins.explored / twins.seconds)
+                if twins.seconds
+                else None,
+            },
+            "violation": result.data,
+        }
+        return Output([*self._covered(done, faulty, bounds), *result.parts], data, result.status)
+
+    def case(self, text: str) -> Output:
+        """Show the trace of the case with this id."""
+        count, led = len(self.testbed.hospitals), self.testbed.system.led
+        case = parse_schedule(text, count) if text[:1] == "s" else parse_case(text, count, led=led)
+        played = self._trace(case)
+        violation = played.violation
+        data = {
+            "scenario": self.scenario.name,
+            "protocol": self.scenario.protocol.name,
+            "case": str(case),
+            "violation": None if violation is None else _as_json(self.scenario, violation),
+            "undecided": list(played.undecided),
+            "culprits": dict(played.culprits),
+            "trace": list(played.lines),
+        }
+        lines = [f"case {case}", *played.lines, *played.conclusion()]
+        return Output(lines, data) if violation is None else self._judged(lines, data, violation)
+
+    def command(self, case: Case | Schedule | str) -> str:
+        """Return the command that runs exactly this case."""
+        words = ["tclearn", "explore", self.source, "--case", str(case)]
+        if self.pace.loses:
+            words.append("--drop")
+        if self.pace.free:
+            words.append("--free")
+        if self.pace.patience != Pace().patience:
+            words += ["--patience", str(self.pace.patience)]
+        if self.termination:
+            words.append("--termination")
+        for override in self.overrides:
+            words += ["--set", override]
+        return command_line([*words, "--allow-code"] if code_is_allowed() else words)
+
+    def _violation(self, found: Found[Case | Schedule]) -> Output:
+        played, repeat = self._trace(found.case), self.command(found.case)
+        data = _as_json(self.scenario, found.violation) | {
+            "case": str(found.case),
+            "first_case": str(found.first),
+            "culprits": dict(played.culprits),
+            "trace": list(played.lines),
+            "repeat": repeat,
+        }
+        lines = ["", *played.lines, *played.conclusion(), ""]
+        rows = [("repeat", repeat)]
+        if isinstance(found.case, Case):  # the id of a schedule is too long to print twice
+            rows.insert(0, ("case", f"{found.case}, minimised from {found.first}"))
+        return self._judged([*lines, Facts(rows)], data, found.violation)
+
+    def _judged(self, parts: Sequence[Part], data: object, violation: Violation) -> Output:
+        met = _expected(self.scenario, violation)
+        reason = f": the scenario says {violation.property.value}: violated" if met else ""
+        return Output([*parts, (expectation(met), reason)], data, 0 if met else 1)
+
+    def _trace(self, case: Case | Schedule) -> CaseTrace:
+        if isinstance(case, Schedule):
+            return witness.trace(self.testbed, case)
+        return trace(Lockstep(self.testbed.system, self.pace), case, live=self.termination)
+
+    def _nothing_found(self, done: Exploration, faulty: int) -> Output:
+        parts: list[Part]
+        held = ", ".join(self._checked(done))
+        if done.complete:
+            parts = [(good("nothing found"), f": {held} held in all of them")]
+        elif done.tried:
+            parts = [(unsure("undecided"), f": nothing found in this sample; checked {held}")]
+        else:
+            parts = [(unsure("undecided"), ": the limit was reached before the first case")]
+        splitting = quorums_of(self.scenario).fewest_splitting
+        if splitting is None or faulty < splitting:
+            return Output(parts, None, 0 if done.complete else 3)
+        warning = (
+            f": by the quorum sets, {plural(splitting, 'Byzantine hospital')} can split the "
+            "others; try '--search guided' with a higher --limit, or '--free'"
+        )
+        return Output([*parts, (unsure("not safe"), warning)], None, 3)
+
+    def _checked(self, done: Exploration) -> Iterator[str]:
+        """The properties that were checked in every case."""
+        unblocked = done.systematic is None and not (done.guided and done.guided.blocked)
+        yield from ("agreement", *["validity"] * unblocked, "consistency")
+        if unblocked and (self.termination if done.twins else self.testbed.live):
+            yield "termination"
+
+    def _twins_bounds(self, bounds: Bounds) -> dict[str, Any]:
+        return {
+            "rounds": bounds.cuts,
+            "span": bounds.span,
+            "last": bounds.rounds_of_last,
+            "values": bounds.values,
+            "mutations": bounds.mutations,
+            "symmetry": bounds.symmetry,
+            "cut_messages": "lost" if self.pace.loses else "wait",
+            "free_values": self.pace.free,
+            "patience": self.pace.patience,
+        }
+
+    def _covered(self, done: Exploration, faulty: int, bounds: Bounds | None) -> Iterator[str]:
+        hospitals = plural(len(self.testbed.hospitals), "hospital")
+        if (runs := done.guided) is not None:
+            byzantine = min(faulty, len(self.testbed.hospitals) - 1)
+            yield (
+                f"{runs.runs:,} guided run{'s' * (runs.runs != 1)}: {hospitals}, {byzantine} "
+                "Byzantine"
+            )
+            yield (
+                f"  {runs.distinct:,} distinct, {runs.later_rounds:,} beyond the first view or "
+                f"ballot, {runs.undecided:,} without a decision"
+            )
+            yield (
+                f"  coverage: states {runs.states:,}, transitions {runs.transitions:,}; grew in "
+                f"{runs.novel:,} of the runs, last in run {runs.last_novel:,}"
+            )
+        if (steps := done.systematic) is not None:
+            cases = f"all {Decimal(steps.cases):.3g}" if steps.complete else "some of the"
+            depth = plural(
+                steps.views, "ballot" if self.scenario.protocol.name == "scp" else "view"
+            )
+            yield f"{cases} lockstep cases: {hospitals}, {faulty} Byzantine, {depth}"
+            yield f"  {steps.steps_done} of {steps.steps} steps, {steps.states:,} states"
+            if steps.merged:
+                yield "  cases that leave the same statements to deliver are assumed to go on alike"
+        if (twins := done.twins) is not None and bounds is not None:
+            twinned = f"up to {plural(faulty, 'twin')}" if faulty else "no twins"
+            last = "" if bounds.last is None else f" (the last of {bounds.last})"
+            yield (
+                f"{twins.explored:,} of {twins.size:,} cases: {hospitals}, {twinned}, "
+                f"{plural(bounds.cuts, 'partition')} of {plural(bounds.span, 'round')}{last}, "
+                f"{plural(bounds.values, 'value')}"
+            )
+            share = f"{100 * twins.explored / twins.size:.3g} %"
+            yield f"  {share} of the cases; {twins.undecided:,} left a hospital without a decision"
+
+
+def _expected(scenario: Scenario, violation: Violation) -> bool:
+    """Whether the author of the scenario expects this property to be violated."""
+    match violation.property:
+        case Property.AGREEMENT:
+            return scenario.expect.agreement in ("violated", "any")
+        case Property.VALIDITY:
+            return scenario.expect.validity in ("violated", "any")
+        case Property.TERMINATION:
+            return scenario.expect.termination in ("violated", "any")
+        case _:
+            return False
+
+
+def _as_json(scenario: Scenario, violation: Violation) -> dict[str, Any]:
+    return {
+        "property": violation.property.value,
+        "reason": violation.reason,
+        "expected": _expected(scenario, violation),
+    }

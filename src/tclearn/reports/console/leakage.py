@@ -1,0 +1,74 @@
+"""What each observer of a run can read, as a table and as JSON."""
+
+from collections.abc import Iterator
+from dataclasses import asdict
+from pathlib import Path
+
+from tclearn.analysis.leakage.matrix import Matrix
+from tclearn.analysis.replay.report import ReplayReport
+from tclearn.formatting.parts import Output, Part, Table, bad, unsure
+
+
+def observers_output(
+    run: Path, matrix: Matrix | None, report: ReplayReport, *, patients: bool, limit: str | None
+) -> Output:
+    """Show one row per observer; `matrix` is None if the run could not be replayed."""
+    data = {
+        "run": str(run),
+        "matrix": None if matrix is None else asdict(matrix),
+        "differences": [asdict(each) for each in report.findings],
+        "unchecked": list(report.unchecked),
+    }
+    status = 3 if matrix is None else 1 if report.findings else 0
+    parts = list(_parts(matrix, report))
+    if patients and matrix is not None:
+        parts += ["", *_reconstructions(matrix)]
+    if limit is not None:
+        parts += ["", unsure(limit)]
+    return Output(parts, data, status)
+
+
+def _parts(matrix: Matrix | None, report: ReplayReport) -> Iterator[Part]:
+    if matrix is not None:
+        rows = [
+            (
+                row.observer,
+                _share(row.updates, row.updates_of),
+                _share(row.sums, matrix.sums),
+                _share(row.models, matrix.models),
+                f"{row.read_ppm / 10_000:.0f} %",
+            )
+            for row in matrix.rows
+        ]
+        yield Table(("observer", "updates of others", "sums", "models", "of the traffic"), rows)
+    if report.findings:
+        yield ""
+        yield bad("the replay differs from the recorded run"), ": see tclearn replay"
+    for each in report.unchecked:
+        yield unsure("not compared"), f" {each}"
+
+
+def _reconstructions(matrix: Matrix) -> Iterator[Part]:
+    rows = []
+    for row in matrix.rows:
+        cells, found = ["nothing"], row.reconstruction
+        if found is not None:
+            mean, _, high = found.gain
+            gain = f"{mean:+.3f}±{high - mean:.3f}"
+            held_out = "-" if found.held_out is None else f"{found.held_out:.3f}"
+            correlations = f"{found.attack:.3f}", f"{found.class_mean:.3f}"
+            cells = [str(found.patients), *correlations, gain, held_out]
+        rows.append((row.observer, *cells))
+    yield Table(("observer", "records", "attack", "class mean", "difference", "on T"), rows)
+    yield ""
+    yield "attack: mean correlation of a record with the nearest one that inversion yields"
+    yield "class mean: the same with the mean of the patient's class on G, which needs no attack"
+    yield "difference: with its 95 % confidence interval over patients"
+    yield "on T: the attack scored on patients who are in no update; this is the chance level"
+    yield "A stronger attack may find more."
+
+
+def _share(opened: int, there: int) -> str:
+    if opened == 0:
+        return "nothing" if there else "-"
+    return f"all {there}" if opened == there else f"{opened} of {there}"

@@ -1,0 +1,324 @@
+"""Blocks and histories of a replica as text, JSON and CSV."""
+
+import json
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from tclearn.crypto.keys.identity import natural
+from tclearn.fl.text import csv_text
+from tclearn.formatting.humanize import percent, plural, seconds, short_digest
+from tclearn.formatting.parts import Facts, Output, Part, Table, Text, bad, good
+from tclearn.formatting.shell import shell_word
+from tclearn.ledger.audit.inclusion import ProvenRecord
+from tclearn.ledger.audit.target import BLOBS_FOLDER
+from tclearn.ledger.format.block import Block, core_value
+from tclearn.ledger.format.body import Candidate, candidate_digest
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.notice import (
+    EvidenceNotice,
+    MembershipNotice,
+    Notice,
+    OpinionNotice,
+    QualityNotice,
+    RollBackNotice,
+    summary,
+)
+from tclearn.ledger.format.seal import VerdictSeal, VoteSeal
+from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.simulation.runs.history import Entry, ModelAt, Rated, entries
+from tclearn.simulation.runs.norm_proofs import rule_words
+
+from .recalls import evidence_words
+
+_NOT_CHECKED = "the blocks before it, and therefore whether it was its proposer's turn"
+
+
+def log_output(replica: Path) -> Output:
+    """Show the history of a replica, one block per line."""
+    blocks: list[dict[str, Any]] = [
+        _row(entry) | {"proof": _proven(entry)} for entry in entries(replica)
+    ]
+    rows = [
+        (
+            str(row["height"]),
+            row["type"],
+            row["proposer"] or "-",
+            row["about"] or _score(row["global_score"]),
+            str(row["votes"]),
+            seconds(row["time_us"]),
+            short_digest(row["core_hash"]),
+        )
+        for row in blocks
+    ]
+    columns = ("height", "type", "proposer", "what", "votes", "proposed", "core hash")
+    parts: list[Part] = [Table(columns, rows)]
+    if proven := [row["proof"] for row in blocks if row["proof"]]:
+        parts += ["", f"{proven[0]} for every update in {plural(len(proven), 'block')}"]
+        parts.append(
+            "verified by each hospital with a verdict in the block: see tclearn ledger show"
+        )
+    return Output(parts, {"replica": replica.name, "blocks": blocks})
+
+
+def _score(global_score: int | None) -> str:
+    return "-" if global_score is None else f"G {percent(global_score)}"
+
+
+def block_output(entry: Entry, run: Path) -> Output:
+    """Show one block with its votes and verdicts."""
+    return Output(_block(entry, run), _whole(entry))
+
+
+def json_lines(replica: Path) -> Iterator[str]:
+    """Yield each block as a line of JSON."""
+    return (json.dumps(_whole(entry)) + "\n" for entry in entries(replica))
+
+
+def csv_lines(replica: Path) -> Iterator[str]:
+    """Yield the history as lines of CSV, the header with the first."""
+    for height, row in enumerate(map(_row, entries(replica))):
+        yield csv_text([row.keys(), row.values()] if height == 0 else [row.values()])
+
+
+def _row(entry: Entry) -> dict[str, Any]:
+    """The row of a block in the history."""
+    core, seal = entry.block.core, entry.block.seal
+    body = core.body
+    model = body if isinstance(body, ModelCandidate) else None
+    summed = body if isinstance(body, ModelCandidate | CollectionCandidate) else None
+    return {
+        "height": core.height,
+        "type": core.type.value,
+        "proposer": core.proposer or "",
+        "authors": "" if summed is None else " ".join(each.author for each in summed.updates),
+        "global_score": None if model is None else model.global_score,
+        "accepting": sum(verdict.accept for verdict in seal.verdicts),
+        "rejecting": sum(not verdict.accept for verdict in seal.verdicts),
+        "votes": len(seal.votes),
+        "time_us": core.time_us,
+        "core_hash": entry.core_hash.hex(),
+        "about": summary(body) if isinstance(body, Notice) else "",
+    }
+
+
+def _whole(entry: Entry) -> dict[str, Any]:
+    """All fields of a block, with digests and signatures in hexadecimal."""
+    seal = entry.block.seal
+    return {
+        "core_hash": entry.core_hash.hex(),
+        "file": entry.record.file.name,
+        "offset": entry.record.offset,
+        "size_bytes": len(entry.record.payload),
+        "core": _plain(core_value(entry.block.core)),
+        "verdicts": [
+            {
+                "node": each.node,
+                "accept": each.accept,
+                "reason": each.reason,
+                "scores": dict(each.scores),
+                "signature": each.signature.hex(),
+            }
+            for each in seal.verdicts
+        ],
+        "votes": [
+            {
+                "node": each.node,
+                "said": [each.said.kind, *each.said.numbers],
+                "signature": each.signature.hex(),
+            }
+            for each in seal.votes
+        ],
+        "exhibit": None if seal.exhibit is None else seal.exhibit.hex(),
+        "attestations": [
+            {"node": a.node, "signature": a.signature.hex()} for a in seal.attestations
+        ],
+    }
+
+
+def _plain(value: Any) -> Any:
+    if isinstance(value, bytes):
+        return value.hex()
+    if isinstance(value, dict):
+        return {key: _plain(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [_plain(item) for item in value]
+    return value
+
+
+def _block(entry: Entry, run: Path) -> Iterator[Part]:
+    core, seal = entry.block.core, entry.block.seal
+    where = f"{shell_word(str(entry.record.file))} at byte {entry.record.offset}"
+    facts = (
+        ("height", str(core.height)),
+        ("type", core.type.value),
+        ("core hash", entry.core_hash.hex()),
+        ("previous", core.prev.hex()),
+        ("proposer", core.proposer or "-"),
+        ("time", seconds(core.time_us)),
+        *_body_facts(entry.block, run),
+        *_proof_facts(entry),
+        ("voters", ", ".join(map(_vote, sorted(seal.votes, key=_by_name))) or "-"),
+        ("stored in", f"{where}, {len(entry.record.payload)} bytes"),
+    )
+    yield Facts(facts)
+    rows: list[Sequence[Text]] = []
+    for verdict in sorted(seal.verdicts, key=_by_name):
+        scores = (percent(dict(verdict.scores).get(name)) for name in ("global", "local"))
+        accepts = good("yes") if verdict.accept else bad("no")
+        rows.append((verdict.node, accepts, verdict.reason, *scores))
+    if rows:
+        yield from ("", Table(("verdict of", "accepts", "reason", "G", "L"), rows))
+
+
+def _proven(entry: Entry) -> str:
+    """The statement proven of the block's updates; empty if they have no proofs."""
+    body = entry.block.core.body
+    updates = body.updates if isinstance(body, ModelCandidate | CollectionCandidate) else ()
+    has_proofs = bool(updates) and all(each.proof is not None for each in updates)
+    return rule_words(entry.norm) if has_proofs and entry.norm is not None else ""
+
+
+def _proof_facts(entry: Entry) -> Iterator[tuple[str, str]]:
+    if proven := _proven(entry):
+        judges = ", ".join(each.node for each in sorted(entry.block.seal.verdicts, key=_by_name))
+        yield "proofs", f"{proven} for each update"
+        yield "verified by", f"{judges} (by their verdicts)" if judges else "-"
+
+
+def _by_name(said: VoteSeal | VerdictSeal) -> Any:
+    return natural(said.node)
+
+
+def _vote(vote: VoteSeal) -> str:
+    numbers = " ".join(map(str, vote.said.numbers))
+    return f"{vote.node} ({vote.said.kind} {numbers})" if numbers else vote.node
+
+
+def _body_facts(block: Block, run: Path) -> Iterator[tuple[str, str]]:
+    body = block.core.body
+    if isinstance(body, Genesis):
+        yield "nodes", ", ".join(sorted(body.nodes, key=natural))
+        yield "rule", f"{body.protocol}, {body.rule}, {body.round_count} rounds"
+        yield "keys", body.keys
+        yield "model", body.model.tensors.hex()
+    elif isinstance(body, CollectionCandidate):
+        yield "candidate", candidate_digest(body).hex()
+        yield "base", body.base.hex()
+        yield "hidden", ", ".join(each.author for each in body.updates)
+    elif isinstance(body, ModelCandidate):
+        yield "candidate", candidate_digest(body).hex()
+        yield "model", f"{body.model.tensors.hex()}, {body.model.size_bytes} bytes"
+        yield "base", body.base.hex()
+        yield "G claimed", percent(body.global_score)
+        updates = (f"{each.author} ({each.sample_count} patients)" for each in body.updates)
+        yield "updates", ", ".join(updates)
+        yield from _data_facts(body)
+    elif body is not None:
+        yield "candidate", candidate_digest(body).hex()
+        yield from _notice_facts(body)
+    if block.seal.exhibit is not None:
+        path = BlobStore(run / BLOBS_FOLDER).path(block.seal.exhibit)
+        yield "exhibit", shell_word(str(path))
+
+
+def _data_facts(body: ModelCandidate) -> Iterator[tuple[str, str]]:
+    for entry in body.updates:
+        if (data := entry.data) is not None:
+            said = [f"{entry.author}: root {short_digest(data.root.hex())}"]
+            said += [f"new block {each.number} ({each.rows} rows)" for each in data.new]
+            said += [f"votes block {each.number} into G" for each in data.global_votes]
+            yield "records", ", ".join(said)
+
+
+def _notice_facts(body: Candidate) -> Iterator[tuple[str, str]]:
+    match body:
+        case MembershipNotice():
+            yield "about", f"{summary(body)}: {body.reason}"
+        case RollBackNotice():
+            yield "about", f"{summary(body)}: {body.reason}"
+            yield "evidence", evidence_words(body.recall)
+        case EvidenceNotice() | OpinionNotice() | QualityNotice():
+            yield "about", summary(body)
+        case _:
+            pass
+
+
+def model_output(found: ModelAt, run: Path) -> Output:
+    """Show the model that was current at some time, and the members then."""
+    store = BlobStore(run / BLOBS_FOLDER)
+    path = store.path(found.model.model.file)
+    members = sorted(found.state.members.nodes, key=natural)
+    withdrawn = found.withdrawn_at
+    facts = [
+        ("height", f"{found.state.height}, at {seconds(found.state.time_us)}"),
+        ("model", found.model.model.tensors.hex()),
+        ("file", shell_word(str(path)) + (" (encrypted)" if store.sealed else "")),
+        ("accepted", f"at height {found.model.height}" if found.model.height else "in the genesis"),
+        ("withdrawn", "never" if withdrawn is None else f"at height {withdrawn}"),
+    ]
+    if withdrawn is not None:
+        facts.append(("with updates of", ", ".join(found.affected)))
+    facts.append(("next decided by", ", ".join(members)))
+    data = {
+        "height": found.state.height,
+        "time_us": found.state.time_us,
+        "model": found.model.model.tensors.hex(),
+        "file": str(path),
+        "accepted_at": found.model.height,
+        "withdrawn_at": found.withdrawn_at,
+        "affected": list(found.affected),
+        "members": members,
+    }
+    return Output([Facts(facts)], data)
+
+
+def ratings_output(models: Iterable[Rated]) -> Output:
+    """Show the rated models, best first."""
+    ranked = sorted(models, key=lambda each: (-each.median, each.height))
+    rows = [
+        (
+            str(each.height),
+            str(len(each.ratings)),
+            *map(percent, (each.median, each.mean, each.global_score)),
+        )
+        for each in ranked
+    ]
+    data = [
+        {
+            "height": rated.height,
+            "global_score": rated.global_score,
+            "median": rated.median,
+            "mean": rated.mean,
+            "ratings": dict(rated.ratings),
+        }
+        for rated in ranked
+    ]
+    table = Table(("model of height", "opinions", "median", "mean", "score on G"), rows)
+    return Output([table if rows else "this ledger contains no opinions"], data)
+
+
+def inclusion_output(found: ProvenRecord) -> Output:
+    """Show what a valid inclusion proof establishes."""
+    core = found.block.core
+    claim = (
+        f": the {core.type} block at height {core.height}, core hash {found.core_hash.hex()}, is "
+        f"in the log of {found.owner}"
+    )
+    checked = (
+        f"checked: the cosignatures of that log at {found.checkpoint.size} blocks, and the "
+        f"{found.signature_count} signatures of the block against the keys and quorum sets of "
+        "that chain"
+    )
+    data = {
+        "verdict": "proven",
+        "height": found.block.core.height,
+        "core_hash": found.core_hash.hex(),
+        "origin": found.checkpoint.origin,
+        "size": found.checkpoint.size,
+        "signatures": found.signature_count,
+        "not_checked": _NOT_CHECKED,
+    }
+    return Output([(good("proven"), claim), checked, f"not checked: {_NOT_CHECKED}"], data)

@@ -1,0 +1,68 @@
+"""The results of tracing watermarks, as tables and JSON."""
+
+from collections.abc import Mapping
+from dataclasses import asdict
+from typing import Any
+
+from tclearn.crypto.keys.identity import natural
+from tclearn.fl.watermarking.signs import Match, named
+from tclearn.formatting.parts import Output, Table
+
+
+def data_trace_output(matches: tuple[Match, ...]) -> Output:
+    """Show whose copy leaked data came from."""
+    names = named(matches)
+    verdict = (
+        f"leaked from the copy for: {', '.join(names)}" if names else "no recipient identified"
+    )
+    return _matches(matches, "named", verdict)
+
+
+def training_trace_output(matches: tuple[Match, ...]) -> Output:
+    """Show whose watermarked images a model has learned."""
+    if names := named(matches):
+        verdict = f"the model has learned the watermark in the images for {', '.join(names)}"
+    else:
+        verdict = "no watermark detected; this does not show that the images were not used"
+    return _matches(matches, "learned", verdict)
+
+
+def model_trace_output(by_height: Mapping[int, tuple[Match, ...]]) -> Output:
+    """Show whose copy a leaked model came from."""
+    names = sorted({name for each in by_height.values() for name in named(each)}, key=natural)
+    matches = [(height, each) for height, some in by_height.items() for each in some]
+    rows = [(each.name, str(height), *_scores(each)) for height, each in matches]
+    table = Table(("copy for", "model of height", "z-score", "p-value"), rows)
+    verdict = (
+        f"derived from the copy of: {', '.join(names)}" if names else "no recipient identified"
+    )
+    copies = [asdict(each) | {"height": height} for height, each in matches]
+    return Output([table, "", verdict], {"named": names, "copies": copies}, 0 if names else 1)
+
+
+def _matches(matches: tuple[Match, ...], key: str, verdict: str) -> Output:
+    names = named(matches)
+    rows = [(each.name, *_scores(each)) for each in matches]
+    table = Table(("copy for", "z-score", "p-value"), rows)
+    data = {key: names, "copies": list(map(asdict, matches))}
+    return Output([table, "", verdict], data, 0 if names else 1)
+
+
+def _scores(match: Match) -> tuple[str, str]:
+    return f"{match.deviations:.1f}", f"{match.p_value:.1e}"
+
+
+def input_facts(preprocessing: Mapping[str, Any] | None) -> list[tuple[str, str]]:
+    """Describe the input and output of an exported model."""
+    if preprocessing is None:
+        return [("input", "unknown: the data of the run were not found, so nothing is scaled")]
+    shape, count = preprocessing["image_shape"], len(preprocessing["columns"])
+    columns = (
+        f"images of {' x '.join(map(str, shape))}, channels first, flattened"
+        if shape
+        else f"{count} columns"
+    )
+    return [
+        ("input", f"{columns}; the card and --json give order and preprocessing"),
+        ("output", f"scores for {', '.join(preprocessing['classes'])}"),
+    ]

@@ -1,0 +1,44 @@
+"""The seven principles of trustworthy AI, with what a run shows of each."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from tclearn.formatting.parts import Output, Part, bad, bold, good, unsure
+from tclearn.formatting.shell import shell_word
+
+from ..principles import Principle
+
+_COVER = {"covered": good("covered"), "partly": unsure("partly"), "uncovered": bad("not covered")}
+
+
+def principles_output(principles: Sequence[Principle], run: Path) -> Output:
+    """Show each principle with its checks."""
+    parts: list[Part] = []
+    for each in principles:
+        parts.append((bold(f"{each.number} {each.name}"), ": ", _COVER[each.cover]))
+        parts.append(f"    by       {each.mechanism}")
+        for check in each.checks:
+            mark = good("met    ") if check.met else bad("not met")
+            parts.append(("    ", mark, f"  {check.asks}: {check.found}"))
+        parts.append(f"    see      {_command(each, run)}")
+    covered = sum(each.cover == "covered" for each in principles)
+    parts += ["", f"{covered} of {len(principles)} covered, as far as a run can test them"]
+    return Output(parts, [_as_json(each, run) for each in principles])
+
+
+def _command(principle: Principle, directory: Path) -> str:
+    return principle.shown_by.replace("RUN", shell_word(str(directory)))
+
+
+def _as_json(principle: Principle, directory: Path) -> dict[str, Any]:
+    return {
+        "number": principle.number,
+        "name": principle.name,
+        "cover": principle.cover,
+        "mechanism": principle.mechanism,
+        "checks": [
+            {"asks": each.asks, "met": each.met, "found": each.found} for each in principle.checks
+        ],
+        "shown_by": _command(principle, directory),
+    }

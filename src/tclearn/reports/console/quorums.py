@@ -1,0 +1,134 @@
+"""Analyses of quorum sets, and proposed quorum sets, as text and JSON."""
+
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Final
+
+from tclearn.analysis.quorums.graph import TrustGraph
+from tclearn.analysis.quorums.probabilities import failure_probabilities, probability_sentence
+from tclearn.analysis.quorums.report import QuorumAnalysis, QuorumAnswer
+from tclearn.analysis.quorums.suggest import QuorumDesign, Suggestion
+from tclearn.analysis.quorums.words import answer_json, answered, sentences
+from tclearn.analysis.quorums.words import as_json as report_json
+from tclearn.config.yaml_loader import as_yaml
+from tclearn.consensus.quorums.analysis import missing_solvers
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.formatting.humanize import plural
+from tclearn.formatting.parts import Output
+
+INTERSECTS, SPLIT, UNDECIDED = 0, 1, 3
+"""Exit statuses: quorums intersect; two are disjoint or none exists; time limit reached."""
+
+
+YAML_WIDTH: Final = 79
+"""Characters of a line of quorum sets."""
+
+_NONE_FOUND: Final = (
+    "None of the forms tried meets the requirements (one threshold over all hospitals, or one "
+    "over organisations and one inside each). Other forms are not ruled out."
+)
+
+_SOURCE: Final = {
+    True: "By the analysis",
+    False: "By their closed form (the analysis reached its time limit)",
+}
+
+
+def analysis_output(
+    report: QuorumAnalysis, probability: float | None = None, written: Sequence[str] = ()
+) -> Output:
+    """Show an analysis; with a failure probability per node, also that of a halt or a split."""
+    chances = () if probability is None else failure_probabilities(report, probability)
+    lines = [*"\n".join(sentences(report)).split("\n"), *map(probability_sentence, chances)]
+    if not report.complete:
+        lines += [f"A solver would help: {advice}." for advice in missing_solvers()]
+    more = {"chances": list(map(asdict, chances))} if chances else {}
+    return Output([*lines, *written], {**report_json(report), **more}, _status(report))
+
+
+def answer_output(answer: QuorumAnswer, graph: TrustGraph) -> Output:
+    """Show the answer to a single question."""
+    status = SPLIT if answer.bad else INTERSECTS if answer.settled else UNDECIDED
+    remarks = graph.remarks()
+    lines = [*answered(answer, graph.names()).split("\n"), *remarks]
+    return Output(lines, answer_json(answer) | {"remarks": remarks}, status)
+
+
+def suggestion_output(found: Suggestion, *, organised: bool) -> Output:
+    """Show proposed quorum sets, or why there are none."""
+    status = INTERSECTS if found.proposal else UNDECIDED if found.impossible is None else SPLIT
+    return Output(_suggestion_lines(found, organised=organised), _suggestion_json(found), status)
+
+
+def _status(report: QuorumAnalysis) -> int:
+    if not report.has_quorum or report.disjoint is not None:
+        return SPLIT
+    return INTERSECTS if report.complete else UNDECIDED
+
+
+def _suggestion_lines(found: Suggestion, *, organised: bool) -> list[str]:
+    if found.impossible is not None:
+        return [found.impossible]
+    if found.proposal is None:
+        return [_NONE_FOUND]
+    proposal = found.proposal
+    return [
+        f"{proposal.form}.",
+        f"{_SOURCE[proposal.searched]}, the smallest quorum has {proposal.quorum} hospitals;",
+        _borne(proposal, organised=organised),
+        "In a scenario:",
+        "",
+        *_yaml(proposal.quorum_set),
+    ]
+
+
+def _borne(proposal: QuorumDesign, *, organised: bool) -> str:
+    blocking = proposal.blocking_groups if organised else None
+    splitting = proposal.splitting_groups if organised else None
+    halt = f"{_who(proposal.blocking, blocking)} can halt the rest by failing"
+    if proposal.splitting is None:
+        return f"{halt}, and no set can split it; fewer cannot."
+    split = f"{_who(proposal.splitting, splitting)} can split it by lying"
+    return f"{halt}, {split}; fewer cannot."
+
+
+def _who(hospitals: int, organisations: int | None) -> str:
+    some = plural(hospitals, "hospital")
+    return some if organisations is None else f"{some} or {plural(organisations, 'organisation')}"
+
+
+def _suggestion_json(found: Suggestion) -> dict[str, object]:
+    proposal = found.proposal
+    return {
+        "possible": True if proposal else None if found.impossible is None else False,
+        "proof": found.impossible,
+        "proposal": None
+        if proposal is None
+        else {
+            "form": proposal.form,
+            "quorum_set": _section(proposal.quorum_set),
+            "quorum": proposal.quorum,
+            "blocking": proposal.blocking,
+            "splitting": proposal.splitting,
+            "blocking_organisations": proposal.blocking_groups,
+            "splitting_organisations": proposal.splitting_groups,
+            "searched": proposal.searched,
+        },
+    }
+
+
+def _section(quorum_set: QuorumSet) -> dict[str, object]:
+    """A quorum set in the syntax of a scenario."""
+    section: dict[str, object] = {"threshold": quorum_set.threshold}
+    if quorum_set.validators:
+        section["validators"] = [str(each) for each in quorum_set.validators]
+    if quorum_set.inner_sets:
+        section["inner_sets"] = [_section(each) for each in quorum_set.inner_sets]
+    return section
+
+
+def _yaml(quorum_set: QuorumSet) -> list[str]:
+    sets = {"default": _section(quorum_set)}
+    tree = {"protocol": {"rule": "quorum-sets", "quorum_sets": sets}}
+    text = as_yaml(tree, width=YAML_WIDTH, compact=True)
+    return [line.rstrip() for line in text.splitlines()]

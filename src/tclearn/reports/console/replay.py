@@ -1,0 +1,242 @@
+"""A replay as text and JSON: its comparison with the recorded run, and a hospital's timeline."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import asdict
+from itertools import groupby
+from pathlib import Path
+from typing import Any, Final
+
+from tclearn.analysis.replay import Replay, ReplicaPair
+from tclearn.analysis.replay.timeline import Moment, Timeline
+from tclearn.analysis.replay.traces import TraceComparison
+from tclearn.formatting.humanize import percent, short_digest
+from tclearn.formatting.parts import Output, Part, Span, Table, Text, bad, bold, dim, good, unsure
+from tclearn.simulation.engine.directory import TRACE_FILE
+from tclearn.simulation.engine.findings import WHOLE
+from tclearn.simulation.engine.trace import Word
+
+SHOWN_COUNT_MAX = 20
+"""Differences printed for people; ``--json`` has all."""
+
+_VERDICTS = {0: good("same"), 1: bad("differs"), 3: unsure("incomplete")}
+_AS_FAR = {
+    True: "the replay stopped early (--until); later slots were not compared",
+    False: "the recorded run did not finish; it was compared up to its end",
+}
+
+
+HEAD_COUNT = 40
+"""The number of events shown from the start of a long slot."""
+TAIL_COUNT = 80
+"""The number shown from its end."""
+SLOTS_MAX = 60
+"""The most slots that get a line each; the last ones are kept."""
+
+_SCORES = {"global": "G", "local": "L"}
+
+_VERBS: Final = {
+    "hears": "receives",
+    "says": "signs",
+    "asked to judge": "must validate",
+    "judges": "validates",
+}
+"""The printed word of some kinds of event; ``--json`` has the kind itself."""
+
+
+def replay_output(run: Path, found: Replay, timeline: Timeline | None) -> Output:
+    """Show the timeline, if there is one, and the comparison."""
+    lines = () if timeline is None else timeline_lines(timeline, found.trace)
+    return Output([*lines, *_parts(found)], _as_json(run, found, timeline), found.exit_status)
+
+
+def _as_json(run: Path, found: Replay, timeline: Timeline | None) -> dict[str, Any]:
+    trace = found.trace
+    return {
+        "run": str(run),
+        "verdict": _VERDICTS[found.exit_status].text,
+        "status": found.status,
+        "replayed": found.replayed,
+        "whole": found.whole,
+        "trace": None
+        if trace is None
+        else {
+            "same_lines": trace.line_count,
+            "parting": None if trace.parting is None else asdict(trace.parting),
+            "stated_digest": found.stated_digest,
+            "recorded_digest": trace.recorded,
+            "replayed_digest": found.replayed_digest,
+        },
+        "replicas": {name: asdict(pair) for name, pair in found.replicas.items()},
+        "differences": list(found.differences),
+        "findings": [asdict(each) for each in found.findings],
+        "unchecked": list(found.unchecked),
+        "told": None
+        if timeline is None
+        else {
+            "of": sorted(timeline.instances),
+            "until": timeline.until,
+            "moments": [asdict(each) for each in timeline.moments],
+        },
+    }
+
+
+def _parts(found: Replay) -> Iterator[Part]:
+    if found.replayed:
+        rows = [(name, *_ends(pair, whole=found.whole)) for name, pair in found.replicas.items()]
+        yield from (Table(("replica", "recorded", "replayed"), rows), "")
+    if found.trace is not None:
+        lines = f"{found.trace.line_count} lines of {TRACE_FILE} are identical"
+        yield lines if found.trace.parting is None else f"the first {lines}"
+    if found.replayed and not found.whole:
+        yield _AS_FAR[found.status in WHOLE]
+    for each in found.differences[:SHOWN_COUNT_MAX]:
+        yield bad("difference"), f" {each}"
+    if (hidden := len(found.differences) - SHOWN_COUNT_MAX) > 0:
+        yield f"and {hidden} more: see --json"
+    for each in found.unchecked:
+        yield unsure("not compared"), f" {each}"
+    yield from ("", _VERDICTS[found.exit_status])
+
+
+def _ends(pair: ReplicaPair, *, whole: bool) -> tuple[Text, Text]:
+    recorded = _end(pair.recorded_height, pair.recorded_head)
+    replayed = _end(pair.replayed_height, pair.replayed_head)
+    if recorded == replayed:
+        return recorded, "the same"
+    return recorded, replayed if whole else dim(replayed)
+
+
+def _end(height: int | None, head: str | None) -> str:
+    if height is None or head is None:
+        return "-"
+    return f"height {height}, {short_digest(head)}"
+
+
+def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterator[Text]:
+    """Yield a bounded account of a replay, and say how to see the rest."""
+    slots = [(slot, list(each)) for slot, each in groupby(_in_order(timeline), lambda m: m.slot)]
+    parted = None if trace is None or trace.parting is None else trace.parting.line
+    single = len(timeline.instances) == 1
+    who = next(iter(timeline.instances)) if single else "every hospital"
+    up_to = "" if timeline.until is None else f", up to slot {timeline.until}"
+    yield bold(f"what {who} received and decided"), f"{up_to}; times are simulated"
+    yield ""
+    full = slots[-1:] if timeline.until is not None else []
+    earlier = slots[: len(slots) - len(full)]
+    if len(earlier) > SLOTS_MAX:
+        yield f"… {len(earlier) - SLOTS_MAX} earlier slots omitted: see --json"
+    for slot, moments in earlier[-SLOTS_MAX:]:
+        yield _summary(slot, moments, timeline, single=single)
+    for slot, moments in full:
+        yield f"slot {slot} in full" if single else f"slot {slot}, main events"
+        yield from _bounded(moments, parted, single=single)
+    if timeline.until is None:
+        yield from ("", "one slot in full: --until SLOT; everything: --json")
+    elif slots and slots[-1][0] < timeline.until:
+        yield from ("", f"slot {timeline.until} was never opened: the run ends before it")
+    yield ""
+
+
+def _in_order(timeline: Timeline) -> list[Moment]:
+    """Order by slot for several hospitals, and by time for one."""
+    return sorted(timeline.moments, key=lambda moment: moment.slot)
+
+
+def _bounded(moments: list[Moment], parted: int | None, *, single: bool) -> Iterator[Text]:
+    hidden = len(moments) - HEAD_COUNT - TAIL_COUNT
+    yield from _lines(moments if hidden <= 0 else moments[:HEAD_COUNT], parted, single=single)
+    if hidden > 0:
+        yield f"  … {hidden} events omitted: see --json"
+        yield from _lines(moments[-TAIL_COUNT:], parted, single=single)
+
+
+def _lines(moments: Iterable[Moment], parted: int | None, *, single: bool) -> Iterator[Text]:
+    for moment in moments:
+        who = "" if single else f"{moment.at:<14}"
+        time = f"{moment.time_us / 1_000_000:11.6f} s"
+        line = Span(
+            f"  {time}  {who}{_VERBS.get(moment.kind, moment.kind):<14}  {said(moment)}",
+            "neutral" if moment.kind in ("arrives", "sends", "stops timer", "sets timer") else None,
+            bold=moment.kind in ("judges", "decides", "appends"),
+        )
+        differs = parted is not None and moment.line is not None and moment.line >= parted
+        yield (line, bad("  (not what the trace recorded)")) if differs else line
+
+
+def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bool) -> str:
+    """Summarise a slot in one line: verdicts, decisions, blocks and message counts."""
+    start, end = (f"{each.time_us / 1_000_000:.3f}" for each in (moments[0], moments[-1]))
+    counts: dict[str, int] = {}
+    for moment in moments:
+        counts[moment.kind] = counts.get(moment.kind, 0) + 1
+    parts = []
+    if single:
+        parts = [
+            f"validates {_statement(m.words, brief=True)}" for m in moments if m.kind == "judges"
+        ]
+        parts += [f"appends {said(m)}" for m in moments if m.kind == "appends"]
+        parts += [
+            f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts
+        ]
+        parts += [f"received {counts.get('hears', 0)}, sent {counts.get('says', 0)} statements"]
+    else:
+        accepted = sum(m.kind == "judges" and m.words.get("accept") is True for m in moments)
+        parts = [f"{accepted} of {counts.get('judges', 0)} accept it"]
+        parts += [f"{counts.get('appends', 0)} of {len(timeline.instances)} append"]
+        parts += [
+            f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts
+        ]
+    return f"slot {slot:>3}  {start} to {end} s  {'; '.join(parts)}"
+
+
+def said(moment: Moment) -> str:
+    """The details of an event, without its kind."""
+    words = moment.words
+    match moment.kind:
+        case "opens":
+            return f"slot {words['slot']}, led by {words['leader']}"
+        case "arrives":
+            sender = "" if words["from"] == words["by"] else f" from {words['from']}"
+            return f"{words['kind']} of {words['by']}{sender}, slot {words['slot']}"
+        case "sends":
+            return f"{words['kind']}, {words['bytes']} bytes to each peer"
+        case "hears":
+            return f"{words['kind']} of {words['by']}{_of_slot(moment)}: {_statement(words)}"
+        case "says":
+            return f"{words['kind']}: {_statement(words)}"
+        case "judges":
+            return _statement(words)
+        case "sets timer":
+            return f"{words['timer']}, in {_seconds(words['delay_us'])}"
+        case "timer ends" | "stops timer":
+            return str(words["timer"])
+        case "appends":
+            return f"{words['type']} at height {words['height']}, core {words['core']}"
+        case "refuses":
+            return f"{words['from']}: {words['reason']}"
+        case "decides":
+            return f"value {words['value']}"
+        case _:
+            return ", ".join(f"{name} {value}" for name, value in words.items())
+
+
+def _of_slot(moment: Moment) -> str:
+    slot = moment.words.get("slot")
+    return "" if slot == moment.slot else f" (slot {slot})"
+
+
+def _statement(words: Mapping[str, Word], *, brief: bool = False) -> str:
+    """The content of a statement without author, kind and slot; the brief form omits its value."""
+    parts = []
+    if "accept" in words:
+        parts.append(f"{'accept' if words['accept'] else 'reject'} ({words['reason']})")
+    for name, value in words.items():
+        if name in _SCORES and isinstance(value, int):
+            parts.append(f"{_SCORES[name]} {percent(value)}")
+        elif name in ("says", "value", "candidate") and not brief:
+            parts.append(str(value) if name == "says" else f"{name} {value}")
+    return ", ".join(parts)
+
+
+def _seconds(value: Word) -> str:
+    return f"{int(value or 0) / 1_000_000:g} s"

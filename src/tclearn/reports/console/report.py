@@ -1,0 +1,82 @@
+"""The page of a run or a study, and the summary that ``tclearn report`` prints."""
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any
+
+from tclearn.formatting.humanize import plural, size
+from tclearn.formatting.parts import Output
+from tclearn.formatting.shell import shell_word
+from tclearn.ledger.audit.summary import SUMMARY_FILE as RUN_FILE
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.studies.store import SUMMARY_FILE as STUDY_FILE
+
+from ..animation import AnimationPart
+from ..page_parts import Page
+
+
+def report_output(
+    page: Page, kind: str, file: Path, size_bytes: int, figures: Sequence[Path]
+) -> Output:
+    """Show the verdict of a page, and the files that were written."""
+    slots = _slots(page)
+    data = {
+        "report": str(file),
+        "kind": kind,
+        "size_bytes": size_bytes,
+        "verdict": page.verdict.words,
+        "slots": slots,
+        "figures": list(map(str, figures)),
+    }
+    lines = [page.verdict.words]
+    if slots is not None and slots["left_out"]:
+        omitted = plural(len(slots["left_out"]), "slot")
+        lines.append(f"the messages of {omitted} are omitted; include one with --slot N")
+    lines += [f"figure      {shell_word(str(path))}" for path in figures]
+    return Output([*lines, f"report      {shell_word(str(file))}, {size(size_bytes)}"], data)
+
+
+def kind_of(directory: Path) -> str:
+    """Whether a directory is a run or a study.
+
+    Raises:
+        ReportError: It is neither.
+    """
+    if (directory / RUN_FILE).is_file():
+        return "run"
+    if (directory / STUDY_FILE).is_file():
+        return "study"
+    what = f"it has neither {RUN_FILE} nor {STUDY_FILE}" if directory.is_dir() else "no directory"
+    raise ReportError(
+        f"{directory} is neither a run nor a study: {what}; give a directory that tclearn run or "
+        "tclearn study wrote"
+    )
+
+
+def page_of(directory: Path, slots: Sequence[int], progress: Callable[[str], None]) -> Page:
+    """Build the page of a run or a study; `slots` must be in its animation."""
+    # pandas takes a second to load, so it is imported only when there is something to read.
+    if kind_of(directory) == "run":
+        from tclearn.simulation.runs.results import load_run
+
+        from ..run_report import run_page
+
+        return run_page(load_run(directory), slots, progress)
+    if slots:
+        raise ReportError("--slot is for the report of a run; a study has no slots")
+    from tclearn.studies.results import load_study
+
+    from ..study_report import study_page
+
+    progress("reading the study")
+    return study_page(load_study(directory))
+
+
+def _slots(page: Page) -> dict[str, Any] | None:
+    """The slots that can be played; None if there are none."""
+    for section in page.sections:
+        for part in section.parts:
+            if isinstance(part, AnimationPart):
+                shown = [each.slot for each in part.slots]
+                return {"shown": shown, "left_out": list(part.left_out)}
+    return None

@@ -1,0 +1,140 @@
+"""The rounds and the summary of a run as text and JSON."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from tclearn.config.errors import SimulationError
+from tclearn.config.scenario import Scenario
+from tclearn.formatting.humanize import percent, plural, seconds
+from tclearn.formatting.parts import (
+    Facts,
+    Output,
+    Part,
+    Span,
+    Table,
+    Text,
+    bad,
+    bold,
+    dim,
+    expectation,
+    good,
+    unsure,
+)
+from tclearn.formatting.shell import command_line, shell_word
+from tclearn.osutil.signals import say
+from tclearn.simulation.engine.findings import Ending, Invariant, Status
+from tclearn.simulation.runs.norm_proofs import proven_words
+from tclearn.simulation.runs.records import years_table
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.summary import Summary
+from tclearn.simulation.runs.summary_text import measured
+
+if TYPE_CHECKING:
+    from tclearn.simulation.coalition.outcome import RoundRow
+
+TYPE_WIDTH: Final = len("membership")
+"""Characters of the longest block type."""
+
+TRACE_LINES_MAX: Final = 40
+"""Lines shown of a minimal trace; the command that repeats it shows all."""
+
+_STYLES: Final = {"held": good, "violated": bad, "accepted": good, "rejected": bad}
+
+
+def run_output(result: RunResult, repeat: str) -> Output:
+    """Show the summary of a run; `repeat` is the command that reproduces it."""
+    anchor = {} if result.anchor is None else {"anchor": str(result.anchor)}
+    data = {**result.summary, "repeat": repeat, "run_dir": str(result.path), **anchor}
+    return Output(_summary(result, repeat), data, exit_status(result))
+
+
+def exit_status(result: RunResult) -> int:
+    """0 as expected, 1 not, 3 undecided; 128 + its number if a signal stopped the run."""
+    if result.stopped_by is not None:
+        return 128 + result.stopped_by
+    found = {each.verdict for each in result.facts.unexpected.values()}
+    if not found:
+        return 0
+    return 3 if found == {Status.UNDECIDED} else 1
+
+
+def round_line(row: "RoundRow", scenario: Scenario) -> Text:
+    """Describe one block, with the simulated time of its decision."""
+    kind = row.type.value
+    reasons = [f"{count} x {reason}" for reason, count in row.reject_reasons.items()]
+    if list(row.reject_reasons.values()) == [row.member_count - row.accept_count]:
+        reasons = list(row.reject_reasons)
+    votes = f"{row.accept_count} of {row.member_count} accept"
+    votes += f": {', '.join(reasons)}" if reasons else ""
+    what = row.about or f"G {percent(row.global_score):>7}"
+    if scenario.proof is not None and row.authors:
+        what += f"  {proven_words(scenario.proof.norm_bound)}"
+    return (
+        f"{row.height:4d}  ",
+        _STYLES.get(kind, Span)(kind.ljust(TYPE_WIDTH)),
+        f"  {row.proposer or 'nobody':<11}  ",
+        dim(f"{seconds(row.decided_us):>7}"),
+        f"  {what}  {votes}",
+    )
+
+
+def _summary(result: RunResult, repeat: str) -> Iterator[Part]:
+    facts = result.facts
+    rows = [
+        (name, _STYLES.get(each.verdict, unsure)(each.verdict), each.expected, each.reason)
+        for name, each in (facts.verdicts or {}).items()
+    ]
+    if facts.records is not None and facts.records.years:
+        yield from ("", years_table(facts.records))
+    yield from ("", Table(("invariant", "verdict", "expected", "why"), rows), "")
+    if facts.status == Ending.INTERRUPTED:
+        yield unsure("interrupted"), ": the recorded blocks are on disk and can be audited"
+    elif facts.as_expected:
+        yield expectation(met=True)
+    else:
+        yield expectation(met=False), f": {', '.join(facts.unexpected)}"
+    if facts.reason:
+        yield unsure(facts.reason)
+    for node, count in (facts.accused or {}).items():
+        yield f"{node}: {plural(count, 'violation')}, proven by its own signatures"
+    for nodes, by in (facts.suspected or {}).items():
+        when = f"it took part in every failed decryption of {', '.join(by)}, in no successful one"
+        yield f"{nodes} is suspected of sending false decryption shares: {when}"
+    for node in facts.quarantined_honest or ():
+        yield f"{node} was quarantined although it is honest"
+    lines = [
+        *measured(facts),
+        ("chain head", facts.chain_head or ""),
+        ("trace", facts.trace_digest or ""),
+        ("run", shell_word(str(result.path))),
+        ("repeat", repeat),
+        ("audit", command_line(["tclearn", "audit", str(result.path)])),
+    ]
+    if result.anchor is not None:
+        lines.append(("anchor", f"{shell_word(str(result.anchor))}: keep it elsewhere"))
+    yield Facts(lines)
+
+
+def counterexample(scenario: Scenario, facts: Summary) -> Iterator[Part]:
+    """Yield a minimal trace of an unexpected violation, if consensus alone reproduces it."""
+    for invariant in (Invariant.AGREEMENT, Invariant.TERMINATION):
+        unexpected = facts.unexpected.get(invariant)
+        if unexpected is None or unexpected.verdict != Status.VIOLATED:
+            continue
+        from tclearn.simulation.consensus_only.minimise import minimise
+        from tclearn.simulation.consensus_only.properties import Property
+        from tclearn.simulation.consensus_only.trial import trial_of
+
+        say(f"looking for the shortest trace that violates {invariant.value}")
+        try:
+            minimal = minimise(trial_of(scenario), Property[invariant.name])
+        except SimulationError:
+            continue
+        yield ""
+        yield bold(f"the shortest trace that violates {invariant.value}"), " (agreement alone)"
+        yield from minimal.trace[:TRACE_LINES_MAX]
+        if (hidden := len(minimal.trace) - TRACE_LINES_MAX) > 0:
+            yield f"… and {hidden} more lines: use --trace"
+        yield f"found in {minimal.run_count} trials; reproduce it with"
+        yield Span(f"  {minimal.command}", code=True)
+        return

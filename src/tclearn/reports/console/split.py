@@ -1,0 +1,49 @@
+"""The split of a data set among hospitals, as text and JSON."""
+
+from dataclasses import asdict
+
+import numpy as np
+
+from tclearn.config.data import division_of, drawn_data
+from tclearn.config.rng import stream_seed
+from tclearn.config.scenario import Scenario
+from tclearn.fl.data import Dataset
+from tclearn.fl.data.summary import summary
+from tclearn.formatting.parts import Output
+
+from ..data_dictionary import about, aligned, counts, figures
+
+
+def split_output(scenario: Scenario, dataset: Dataset) -> Output:
+    """Show the sets that a run of the scenario works with."""
+    seed = stream_seed(scenario.seed, "cohort")
+    if scenario.data.redraw:
+        dataset = drawn_data(scenario.data, seed)
+    division = division_of(scenario, dataset, seed)
+    rows = {"G": division.global_rows, "T": division.test_rows, "root": division.root_rows}
+    sets = {key: summary(dataset, each) for key, each in rows.items() if len(each)}
+    for hospital, (train, local) in zip(scenario.hospitals, division.hospitals, strict=True):
+        sets[f"{hospital}, trains on"] = summary(dataset, train)
+        sets[f"{hospital}, L"] = summary(dataset, local)
+    table = aligned(counts(dataset, "set", sets))
+    data = {"seed": scenario.seed, "sets": {key: asdict(each) for key, each in sets.items()}}
+    return Output(
+        [about(dataset), "", table, "", _remarks(scenario, dataset)], figures(dataset) | data
+    )
+
+
+def _remarks(scenario: Scenario, dataset: Dataset) -> str:
+    """The guarantees of the split, and remarks on it."""
+    fitted = {"global": "G alone", "federated": "sums over the hospitals' training sets"}
+    gaps = (
+        "Missing values are imputed and features"
+        if np.isnan(dataset.measurements).any()
+        else "Features"
+    )
+    said = (
+        "No row and no patient is in two sets. "
+        f"{gaps} are scaled by {fitted[scenario.data.prepare.fit]}."
+    )
+    if not scenario.data.test_fraction_ppm and dataset.reserved is None:
+        said += " There is no test set T; set data.test_fraction to hold one out."
+    return said

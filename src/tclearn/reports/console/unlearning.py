@@ -1,0 +1,56 @@
+"""The membership attack on withdrawn patients, as text and JSON."""
+
+from dataclasses import asdict
+
+from tclearn.formatting.humanize import percent, percent_of_one
+from tclearn.formatting.parts import Facts, Output, Table
+from tclearn.studies.unlearning import (
+    CONFIDENCE,
+    POWER,
+    RETRAINED,
+    AttackedModel,
+    AttackExcess,
+    UnlearningResult,
+)
+
+_LIMIT = (
+    "An attack that finds nothing does not show that the patients are gone from a model: a "
+    "stronger one may succeed. Earlier models stay in the ledger's files."
+)
+
+
+def unlearning_output(result: UnlearningResult) -> Output:
+    """Show the attack's success on each model, and what it could have found."""
+    heading = (
+        f"Membership inference by loss: {result.patients} withdrawn patients over {result.seeds} "
+        "seeds, against patients of T. An AUC of 0.5 is chance."
+    )
+    columns = (
+        "model",
+        "on T",
+        "AUC",
+        "above retrained",
+        f"{percent_of_one(CONFIDENCE, 0)} interval",
+    )
+    table = Table(columns, [_row(*each) for each in result.models.items()])
+    verdicts = [
+        (name, _verdict(each.excess)) for name, each in result.models.items() if name != RETRAINED
+    ]
+    return Output([heading, "", table, "", Facts(verdicts), "", _LIMIT], asdict(result))
+
+
+def _row(name: str, model: AttackedModel) -> tuple[str, ...]:
+    measured, excess = (name, percent(model.test_score), f"{model.auc:.3f}"), model.excess
+    if excess is None:
+        return (*measured, "-", "-")
+    return (*measured, f"{excess.mean:+.4f}", f"{excess.low:+.4f} to {excess.high:+.4f}")
+
+
+def _verdict(excess: AttackExcess | None) -> str:
+    if excess is None:
+        return "no interval: all seeds gave the same difference; raise --seeds"
+    found = "the attack finds withdrawn patients" if excess.low > 0 else "nothing found"
+    return (
+        f"{found}; smallest detectable effect {excess.detectable:.4f} (power "
+        f"{percent_of_one(POWER, 0)})"
+    )

@@ -1,0 +1,253 @@
+"""A data dictionary for people and programs: as text, in a notebook, as frames, as JSON."""
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import numpy as np
+
+from tclearn.config.data_check import DataCheck, check_of_file, check_of_scenario, is_data_file
+from tclearn.config.errors import shown
+from tclearn.config.load import load
+from tclearn.fl.data import Dataset
+from tclearn.fl.data.dictionary import ColumnSummary, ValueSummary
+from tclearn.fl.data.patient_groups import repeat_count
+from tclearn.fl.data.summary import SetSummary, missing_by_column, summary
+from tclearn.formatting.markup import Displayable
+from tclearn.formatting.parts import Part, Span, Table, Verbatim
+
+if TYPE_CHECKING:
+    from pandas import DataFrame
+
+COLUMNS_MAX: Final = 60
+"""The most columns that are printed; frames and JSON have all."""
+SITES_MAX: Final = 8
+"""The most sites that are printed side by side."""
+NAMES_MAX: Final = 5
+"""The most categories of a column that are printed, by frequency."""
+ALL_ROWS: Final = "all"
+
+
+class Grid(NamedTuple):
+    """A table of texts."""
+
+    head: Sequence[str]
+    rows: Sequence[Sequence[str]]
+
+
+@dataclass(frozen=True, slots=True, eq=False, repr=False)
+class DataDictionary(Displayable):
+    """A printable description of each column of a data set, with suspicious values."""
+
+    check: DataCheck
+    """The result of the check."""
+
+    @property
+    def columns(self) -> "DataFrame":
+        """One row per column: role, kind, missing values, range or categories, remarks."""
+        import pandas as pd
+
+        rows = {
+            entry.name: {
+                "role": entry.role,
+                "kind": entry.kind,
+                "distinct": entry.distinct,
+                "missing": entry.values.gaps,
+                "missing_as": ", ".join(map(repr, entry.gap_words)),
+                "least": entry.values.least,
+                "median": entry.values.median,
+                "most": entry.values.most,
+                "names": dict(entry.values.names),
+                "remarks": "; ".join(entry.remarks),
+            }
+            for entry in self.check.dictionary.entries
+        }
+        return pd.DataFrame.from_dict(rows, orient="index")
+
+    @property
+    def remarks(self) -> tuple[str, ...]:
+        """Skipped parts of the files, and suspicious values in the columns."""
+        return remarks_of(self.check)
+
+    @property
+    def scenario(self) -> str:
+        """A starter scenario that trains on a table; empty if there is no label to learn."""
+        return self.check.first_scenario or ""
+
+    def parts(self) -> Iterator[Part]:
+        """Yield what ``tclearn data check`` prints."""
+        return check_parts(self.check)
+
+
+def check_of(
+    data: "DataFrame | str | Path", roles: Mapping[str, str | None] = MappingProxyType({})
+) -> DataCheck:
+    """Check a frame, a data file, or the data of a scenario.
+
+    Args:
+        roles: The columns `label`, `site` and `patient` of a table, if known.
+
+    Raises:
+        DataError: The data cannot be read.
+        ScenarioError: The scenario is invalid, or there is no such column.
+    """
+    known = {role: name for role, name in roles.items() if name is not None}
+    if not isinstance(data, str | Path):
+        from tclearn.simulation.runs.dataframe_input import check_of_frame
+
+        return check_of_frame(data, known)
+    name = str(data)
+    settings = [f"data.{role}={json.dumps(column)}" for role, column in known.items()]
+    return (
+        check_of_file(name, settings)
+        if is_data_file(name)
+        else check_of_scenario(load(name, settings))
+    )
+
+
+def check_parts(check: DataCheck) -> Iterator[Part]:
+    """Yield a data dictionary as lines and tables."""
+    yield about(check.dataset)
+    for grid in _grids(check):
+        yield from ("", aligned(grid))
+    if remarks := remarks_of(check):
+        yield from ("", *(f"- {remark}" for remark in remarks))
+    if check.first_scenario:
+        yield from ("", *check.first_step.splitlines(), "")
+        yield Verbatim(f"{check.first_scenario.rstrip()}\n")
+    elif check.first_scenario is not None:
+        yield from ("", "No label column was found; name one with --set data.label=COLUMN")
+
+
+def aligned(grid: Grid) -> Table:
+    """Shorten long cells, and right-align columns of integers."""
+    whole = [all(map(str.isdecimal, cells)) for cells in zip(*grid.rows, strict=True)]
+    rows = [
+        [Span(shown(cell), number=whole[at]) for at, cell in enumerate(row)] for row in grid.rows
+    ]
+    return Table(list(map(shown, grid.head)), rows)
+
+
+def as_json(check: DataCheck) -> dict[str, Any]:
+    """Return a data dictionary as one JSON object."""
+    dataset = check.dataset
+    sites = {
+        site: asdict(summary(dataset, rows)) | {"columns": missing_by_column(dataset, rows)}
+        for site, rows in rows_by_site(dataset).items()
+    }
+    first = {} if check.first_scenario is None else {"scenario": check.first_scenario}
+    return {
+        **figures(dataset),
+        "sites": sites,
+        "hospitals": dict(check.hospitals),
+        "columns": [asdict(entry) for entry in check.dictionary.entries],
+        "remarks": list(check.dictionary.remarks),
+        **first,
+    }
+
+
+def figures(dataset: Dataset) -> dict[str, Any]:
+    """Return the key figures of a data set."""
+    return {
+        "data": dataset.name,
+        "rows": len(dataset),
+        "features": len(dataset.feature_names),
+        "classes": list(dataset.class_names),
+        "patients_known": dataset.patients is not None,
+        "repeated_rows": repeat_count(dataset),
+    }
+
+
+def about(dataset: Dataset) -> str:
+    """Describe a data set in one sentence."""
+    known = dataset.patients is not None
+    whose = "" if known else "; no patient ids, so each row counts as a patient"
+    repeats = repeat_count(dataset)
+    again = f", {repeats} of them duplicates (kept in the same set)" if repeats else ""
+    columns = f"{len(dataset.feature_names)} features"
+    if dataset.image_shape:
+        channels, height, width = dataset.image_shape
+        columns = f"images of {height} x {width}" + (f" with {channels} channels" * (channels > 1))
+    return f"{dataset.name}: {len(dataset)} rows{again}, {columns}{whose}"
+
+
+def rows_by_site(dataset: Dataset) -> Mapping[str, Any]:
+    """Return the rows of each site, and all rows."""
+    everything = np.arange(len(dataset))
+    if dataset.sites is None:
+        return {ALL_ROWS: everything}
+    sites = {
+        site: np.flatnonzero(dataset.sites == number)
+        for number, site in enumerate(dataset.site_names)
+    }
+    return sites | {ALL_ROWS: everything}
+
+
+def counts(dataset: Dataset, what: str, found: Mapping[str, SetSummary]) -> Grid:
+    """Return rows, patients, classes and missing values of sets of rows."""
+    counted = ("rows",) if dataset.patients is None else ("rows", "patients")
+    rows = [
+        (
+            key,
+            *map(str, (*(each.rows, each.patients)[: len(counted)], *each.classes, each.missing)),
+        )
+        for key, each in found.items()
+    ]
+    return Grid((what, *counted, *dataset.class_names, "missing"), rows)
+
+
+def remarks_of(check: DataCheck) -> tuple[str, ...]:
+    """Return the remarks on skipped parts and suspicious values."""
+    odd = (f"{entry.name}: {said}" for entry in check.dictionary.entries for said in entry.remarks)
+    return (*check.dictionary.remarks, *odd)
+
+
+def _grids(check: DataCheck) -> Iterator[Grid]:
+    """Yield the tables: the sites, the columns, the columns by site."""
+    dataset = check.dataset
+    found = {site: summary(dataset, rows) for site, rows in rows_by_site(dataset).items()}
+    grid = counts(dataset, "site", found)
+    if any(site != hospital for site, hospital in check.hospitals.items()):
+        rows = [(site, check.hospitals.get(site, ""), *rest) for site, *rest in grid.rows]
+        grid = Grid((grid.head[0], "hospital", *grid.head[1:]), rows)
+    yield grid
+    entries = check.dictionary.entries[:COLUMNS_MAX]
+    rows = [(each.name, each.role, each.kind, _values(each), _gaps(each)) for each in entries]
+    if more := len(check.dictionary.entries) - len(entries):
+        rows.append((f"and {more} more", "", "", "", ""))
+    yield Grid(("column", "role", "kind", "values", "missing"), rows)
+    features = [entry for entry in entries if entry.role == "feature" and entry.sites]
+    if features and len(features[0].sites) <= SITES_MAX:
+        yield Grid(
+            ("median or mode", *features[0].sites),
+            [(each.name, *map(_middle, each.sites.values())) for each in features],
+        )
+
+
+def _values(entry: ColumnSummary) -> str:
+    """Summarise the values of a column."""
+    values = entry.values
+    if values.median is not None:
+        return f"{values.least:g} to {values.most:g}, median {values.median:g}"
+    if not values.names:
+        return f"{entry.distinct} different"
+    names = [f"{name} ({count})" for name, count in values.names.items()]
+    more = f", and {entry.distinct - NAMES_MAX} more" if len(names) > NAMES_MAX else ""
+    return ", ".join(names[:NAMES_MAX]) + more
+
+
+def _middle(values: ValueSummary) -> str:
+    """Describe the typical value at a site, and the number of missing ones."""
+    found = next(iter(values.names), "-") if values.median is None else f"{values.median:g}"
+    return f"{found} ({values.gaps} missing)" if values.gaps else found
+
+
+def _gaps(entry: ColumnSummary) -> str:
+    """Describe the number of missing values, and their markers."""
+    if not entry.gap_words:
+        return str(entry.values.gaps)
+    words = [f"{repr(word) if word else 'empty'}" for word in entry.gap_words]
+    return f"{entry.values.gaps} ({', '.join(words[:NAMES_MAX])})"

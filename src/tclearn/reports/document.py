@@ -1,0 +1,260 @@
+"""A page as one HTML file: it needs no network and no other file.
+
+Its Content-Security-Policy blocks every request, and every script whose digest it does not name.
+Content from a run or a study is always text, never markup or script.
+"""
+
+import json
+from base64 import b64encode
+from collections.abc import Mapping
+from hashlib import sha256
+from importlib.resources import files
+from typing import Any, Final
+
+from tclearn.formatting.markup import PAGE_BEGINNING, Markup, html, join, tag
+from tclearn.formatting.parts import Table
+
+from .animation import AnimationPart
+from .chart import BarChart, Chart, Graph, HeatMap, LineChart
+from .drawing import svg
+from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
+from .palette import KINDS, PALETTE
+from .trust_player import TrustPart
+
+SCRIPT: Final = "page.js"
+"""The script of every page."""
+HALF_PX, WIDE_PX, PHONE_PX = 500, 1040, 336
+"""Widths of a chart that shares its row, of one that does not, and of both on a phone."""
+HALF_PLACES_MAX: Final = 24
+"""A chart with more columns has a row of its own."""
+_SIGNS: Final = {"good": "✓", "bad": "✕", "unsure": "?"}
+
+
+def render(page: Page) -> str:
+    """The page as HTML.
+
+    Raises:
+        ReportError: Vl-convert is not installed.
+    """
+    more, played = _played(page)
+    scripts = [_file(each) for each in (SCRIPT, *more)]
+    head = (
+        tag("meta", charset="utf-8"),
+        tag("meta", http_equiv="Content-Security-Policy", content=_policy(scripts)),
+        tag("meta", name="viewport", content="width=device-width, initial-scale=1"),
+        tag("meta", name="color-scheme", content="light dark"),
+        tag("meta", name="referrer", content="no-referrer"),
+        tag("title", f"{page.title}: {page.kicker}"),
+        tag("style", Markup(_file("style.css") + _colours())),
+    )
+    body = (
+        tag("a", "Skip to content", class_="skip", href="#content"),
+        _header(page),
+        _navigation(page),
+        tag("main", *map(_section, page.sections), id="content"),
+        _footer(page),
+        *(_data(key, value) for key, value in played.items()),
+        *(tag("script", Markup(each)) for each in scripts),
+    )
+    return f"{PAGE_BEGINNING}{join(*head)}</head>{tag('body', *body)}</html>\n"
+
+
+def _policy(scripts: list[str]) -> str:
+    """The Content-Security-Policy, which allows only the content of this file."""
+    digests = (b64encode(sha256(each.encode()).digest()).decode("ascii") for each in scripts)
+    allowed = " ".join(f"'sha256-{each}'" for each in digests)
+    return (
+        f"default-src 'none'; script-src {allowed}; style-src 'unsafe-inline'; "
+        "base-uri 'none'; form-action 'none'"
+    )
+
+
+def _colours() -> str:
+    """Define every colour, and replace those of the charts on a dark background."""
+    light = "".join(f"--{role}:{pair[0]};" for role, pair in PALETTE.items())
+    dark = "".join(f"--{role}:{pair[1]};" for role, pair in PALETTE.items())
+    charts = "".join(
+        f'.chart [{name}="{pair[0]}"]{{{name}:{pair[1]}}}'
+        for pair in dict.fromkeys(PALETTE.values())
+        for name in ("fill", "stroke")
+    )
+    ground = "screen and (prefers-color-scheme: dark)"
+    return f":root{{{light}}}@media {ground}{{:root{{{dark}}}{charts}}}"
+
+
+def _played(page: Page) -> tuple[tuple[str, ...], Mapping[str, Any]]:
+    """The page's additional scripts, and their data by element id."""
+    for part in (part for section in page.sections for part in section.parts):
+        if isinstance(part, AnimationPart):
+            data = {"animation-data": part.data(), "kind-roles": dict(KINDS)}
+            return ("animation.js",), data
+        if isinstance(part, TrustPart):
+            return ("trust.js",), {"trust-data": part.data()}
+    return (), {}
+
+
+def _data(key: str, value: Any) -> Markup:
+    """JSON, escaped so that no string can close the script element."""
+    text = json.dumps(value, separators=(",", ":"), allow_nan=False, ensure_ascii=False)
+    for character in "<>&\u2028\u2029":
+        text = text.replace(character, f"\\u{ord(character):04x}")
+    return tag("script", Markup(text), type="application/json", id=key)
+
+
+def _file(name: str) -> str:
+    """A file that comes with this package."""
+    return files(__package__).joinpath("page", name).read_text("utf-8")
+
+
+def _header(page: Page) -> Markup:
+    return tag(
+        "header",
+        tag("p", page.kicker, class_="kicker"),
+        tag("h1", page.title),
+        tag("p", page.story, class_="story") if page.story else None,
+        tag("p", page.description, class_="lead") if page.description else None,
+        _verdict(page.verdict),
+        tag(
+            "dl",
+            *(
+                tag("div", tag("dt", name), tag("dd", _typeset(value)))
+                for name, value in page.facts
+            ),
+            class_="facts",
+        ),
+    )
+
+
+def _verdict(verdict: Verdict) -> Markup:
+    return tag(
+        "div",
+        tag("span", _SIGNS[verdict.state], class_="sign", aria_hidden="true"),
+        tag("div", tag("strong", verdict.words), tag("p", verdict.reason)),
+        class_=f"verdict {verdict.state}",
+    )
+
+
+def _navigation(page: Page) -> Markup:
+    items = (tag("li", tag("a", each.title, href=f"#{each.key}")) for each in page.sections)
+    return tag("nav", tag("ul", *items), aria_label="Sections")
+
+
+def _footer(page: Page) -> Markup:
+    rows = (tag("p", tag("strong", f"{name} "), tag("code", value)) for name, value in page.repeat)
+    return tag("footer", *rows)
+
+
+def _section(section: PageSection) -> Markup:
+    return tag(
+        "section",
+        tag("h2", section.title, id=f"{section.key}-title"),
+        tag("p", section.words),
+        tag("pre", tag("code", section.command)) if section.command else None,
+        tag("div", *map(_part, section.parts), class_="charts"),
+        id=section.key,
+        aria_labelledby=f"{section.key}-title",
+    )
+
+
+def _part(part: Part) -> Markup:
+    match part:
+        case Table():
+            return _table(part)
+        case Absent():
+            return tag("p", f"{part.what}: {part.why}.", class_="absent")
+        case Choice():
+            return _choice(part)
+        case AnimationPart():
+            return _player(part)
+        case TrustPart():
+            return tag("div", _without_scripts(), id="trust-view")
+        case LineChart() | BarChart() | HeatMap() | Graph():
+            return _chart(part)
+
+
+def _chart(chart: Chart) -> Markup:
+    """Draw a chart for the width of its place on a screen, and for a phone."""
+    wide = _is_wide(chart)
+    widths = (WIDE_PX, HALF_PX) if wide else (HALF_PX, PHONE_PX)
+    drawings = (
+        tag("div", Markup(svg(chart, width)), class_=size)
+        for size, width in zip(("large", "small"), widths, strict=True)
+    )
+    about = tag("p", chart.about) if chart.about else None
+    return tag(
+        "figure",
+        tag("figcaption", tag("h3", chart.title), about),
+        tag("div", *drawings, class_="chart", data_chart=chart.key),
+        class_="wide-chart" if wide else "half",
+    )
+
+
+def _is_wide(chart: Chart) -> bool:
+    match chart:
+        case HeatMap():
+            return len(chart.columns) > HALF_PLACES_MAX
+        case BarChart(lying=False):
+            return len(chart.categories) > HALF_PLACES_MAX
+        case Graph():
+            return len(chart.points) > HALF_PLACES_MAX
+        case _:
+            return False
+
+
+def _choice(choice: Choice) -> Markup:
+    selects = (
+        tag(
+            "label",
+            f"{name} ",
+            tag("select", *(tag("option", value, value=value) for value in values)),
+        )
+        for name, values in choice.axes
+    )
+    charts = (
+        tag(
+            "div",
+            _chart(chart),
+            data_choice=json.dumps(list(values), separators=(",", ":"), ensure_ascii=False),
+            hidden=number > 0,
+        )
+        for number, (values, chart) in enumerate(choice.charts)
+    )
+    controls = tag("div", *selects, class_="controls") if choice.axes else None
+    return tag("div", controls, *charts, class_="chooser half", id=choice.key)
+
+
+def _table(table: Table) -> Markup:
+    field = tag("input", type="search", data_filters=f"table-{table.key}", placeholder="words")
+    return tag(
+        "div",
+        tag("h3", table.title) if table.title else None,
+        tag("p", table.about, class_="quiet") if table.about else None,
+        tag("div", tag("label", "Filter ", field), class_="controls") if table.filtered else None,
+        html(table),
+    )
+
+
+def _player(part: AnimationPart) -> Markup:
+    words = []
+    if part.left_out:
+        count, first = len(part.left_out), ", ".join(map(str, part.left_out[:12]))
+        more = " …" if count > 12 else ""
+        words.append(
+            f"The page has no room for the messages of {count} of {count + len(part.slots)} "
+            f"slots: {first}{more}. Include one with tclearn report --slot N."
+        )
+    if part.refused:
+        asked = ", ".join(map(str, part.refused))
+        words.append(f"Requested, but too large for a page: slot {asked}.")
+    note = tag("p", " ".join(words), class_="quiet") if words else None
+    return tag("div", tag("div", _without_scripts(), id="animation-view"), note)
+
+
+def _without_scripts() -> Markup:
+    return tag(
+        "noscript", tag("p", "This part needs JavaScript, which is disabled in this browser.")
+    )
+
+
+def _typeset(text: str) -> str:
+    return text.replace(" %", "\N{NO-BREAK SPACE}%").replace(" -> ", " → ")

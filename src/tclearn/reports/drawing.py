@@ -1,0 +1,121 @@
+"""Charts drawn by Vega: as SVG inside a page, as files for a paper. No browser, no network.
+
+The only module that loads vl-convert, which contains Vega, a JavaScript engine and fonts. The same
+chart and the same version of vl-convert give the same bytes.
+"""
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from types import ModuleType
+from typing import Any, Final, Literal
+
+from tclearn.installing import pip_install
+from tclearn.ledger.storage.durability import replace_file
+from tclearn.simulation.runs.errors import ReportError
+
+from .chart import BarChart, Chart, HeatMap
+from .vega import specification
+
+Format = Literal["svg", "pdf", "png"]
+"""The file format of a figure."""
+
+COLUMN_PX: Final = 336
+"""Width of one column of a paper: 3.5 inches of 96 pixels."""
+PAPER_PX: Final = 687
+"""Width of a page of two columns: 7.16 inches."""
+PNG_DPI: Final = 300
+"""Dots per inch of a PNG."""
+COLUMN_PLACES_MAX: Final = 16
+"""A chart with more positions along its axis takes the width of the page."""
+
+_VERSION: Final = "6.4"
+"""The version of Vega-Lite; vl-convert contains several."""
+_UNDRAWABLE: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\\\ud800-\udfff\ufffe\uffff]")
+"""Characters that SVG forbids, and the backslash: vl-convert interprets escapes, and aborts the
+process if the result is not valid SVG.
+"""
+
+
+def svg(chart: Chart, width_px: int, background: str | None = None) -> str:
+    """Draw a chart as an SVG element.
+
+    Raises:
+        ReportError: Vl-convert is not installed.
+    """
+    described = _drawable(specification(chart, width_px)) | {"background": background}
+    drawn = str(_vega().vegalite_to_svg(described, vl_version=_VERSION))
+    # Vega's id counter runs across drawings. Ids must be unique in a page, and reproducible in a
+    # file.
+    ids = {name: str(number) for number, name in enumerate(re.findall(r' id="(\w+)"', drawn))}
+    for name, number in ids.items():
+        drawn = re.sub(rf"\b{name}\b", f"{chart.key}-{width_px}-{number}", drawn)
+    return drawn
+
+
+def write_figures(charts: Sequence[Chart], folder: Path, form: Format) -> list[Path]:
+    """Write each chart to a file named after it.
+
+    Returns:
+        The files, in the order of the charts.
+
+    Raises:
+        OSError: A file cannot be written.
+        ReportError: Vl-convert is not installed.
+    """
+    _vega()
+    folder.mkdir(parents=True, exist_ok=True)
+    written = []
+    for chart in charts:
+        path = folder / f"{chart.key}.{form}"
+        replace_file(path, _file(chart, form))
+        written.append(path)
+    return written
+
+
+def _file(chart: Chart, form: Format) -> bytes:
+    drawn = svg(chart, _paper_width(chart), "white")
+    match form:
+        case "svg":
+            return drawn.encode()
+        case "pdf":
+            return bytes(_vega().svg_to_pdf(drawn))
+        case "png":
+            return bytes(_vega().svg_to_png(drawn, scale=PNG_DPI / 96, ppi=PNG_DPI))
+
+
+def _drawable(value: Any) -> Any:
+    """The same specification, without the characters in user text that cannot be drawn."""
+    match value:
+        case int() if abs(value) >= 2**53:
+            return float(value)
+        case str():
+            return _UNDRAWABLE.sub("\N{REPLACEMENT CHARACTER}", value)
+        case dict():
+            return {key: _drawable(each) for key, each in value.items()}
+        case list() | tuple():
+            return [_drawable(each) for each in value]
+        case _:
+            return value
+
+
+def _paper_width(chart: Chart) -> int:
+    match chart:
+        case BarChart(lying=False):
+            places = len(chart.categories)
+        case HeatMap():
+            places = len(chart.columns)
+        case _:
+            places = 0
+    return COLUMN_PX if places <= COLUMN_PLACES_MAX else PAPER_PX
+
+
+def _vega() -> ModuleType:
+    try:
+        import vl_convert  # loaded only where it is needed
+    except ImportError:
+        raise ReportError(
+            "charts need vl-convert, which is not installed; install it with: "
+            + pip_install("vl-convert-python")
+        ) from None
+    return vl_convert

@@ -1,0 +1,101 @@
+"""A page as a value: a verdict first, then sections of charts, tables and the player."""
+
+from dataclasses import dataclass
+from typing import Literal, TypeAlias
+
+from tclearn.formatting.parts import Table
+
+from .animation import AnimationPart
+from .chart import Chart
+from .trust_player import TrustPart
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """The headline of a page."""
+
+    state: Literal["good", "bad", "unsure"]
+    """As expected, not as expected, or undecided."""
+    words: str
+    """The verdict in a few words."""
+    reason: str
+    """One sentence of explanation."""
+
+
+@dataclass(frozen=True, slots=True)
+class Absent:
+    """A placeholder for a missing part, with the reason."""
+
+    what: str
+    """The name of the missing part."""
+    why: str
+    """The reason, and a remedy."""
+
+
+@dataclass(frozen=True, slots=True)
+class Choice:
+    """Charts that differ in the values of some axes; the reader selects one."""
+
+    key: str
+    """Its anchor in the page."""
+    axes: tuple[tuple[str, tuple[str, ...]], ...]
+    """Each selectable axis, with its values."""
+    charts: tuple[tuple[tuple[str, ...], Chart], ...]
+    """Each combination of values, with its chart."""
+
+
+Part: TypeAlias = Chart | Table | Absent | Choice | AnimationPart | TrustPart
+"""Any part of a section."""
+
+
+@dataclass(frozen=True, slots=True)
+class PageSection:
+    """A part of the page with an entry in the navigation."""
+
+    key: str
+    """Its anchor in the page."""
+    title: str
+    """Its heading."""
+    words: str
+    """Its subject."""
+    parts: tuple[Part, ...]
+    """Its content."""
+    command: str = ""
+    """The command that repeats or extends its results."""
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """A report."""
+
+    kicker: str
+    """The kind of report, shown above its title."""
+    title: str
+    """Its subject."""
+    story: str
+    """A summary of one or two sentences."""
+    description: str
+    """The author's description."""
+    verdict: Verdict
+    """The result."""
+    facts: tuple[tuple[str, str], ...]
+    """The key facts, as names and values."""
+    sections: tuple[PageSection, ...]
+    """The rest, in order."""
+    repeat: tuple[tuple[str, str], ...]
+    """The commands, digests and versions that reproduce it."""
+
+
+def charts_of(page: Page) -> tuple[Chart, ...]:
+    """Every chart of a page, in order."""
+    found: list[Chart] = []
+    for section in page.sections:
+        for part in section.parts:
+            match part:
+                case Choice():
+                    found += [chart for _, chart in part.charts]
+                case Table() | Absent() | AnimationPart() | TrustPart():
+                    pass
+                case _:
+                    found.append(part)
+    return tuple(found)

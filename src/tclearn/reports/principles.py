@@ -1,0 +1,307 @@
+"""The seven principles of trustworthy AI: mechanism, metric of this run, covered or not.
+
+The principles are those of the High-Level Expert Group on AI of the European Union (2019), as
+quoted by Macq 2021, which says that four of them need cryptography. Each is broken down into checks
+on the run: all met is *covered*, some *partly*, none *uncovered*. A capability that this program
+lacks appears as a check that is not met.
+"""
+
+from dataclasses import dataclass
+from typing import Literal
+
+from tclearn.analysis.run_measurements import LedgerCounts, Measured
+from tclearn.formatting.humanize import duration, percent, percent_of_one, size
+from tclearn.ledger.audit import Judgement
+from tclearn.simulation.runs.norm_proofs import rule_words
+
+Cover = Literal["covered", "partly", "uncovered"]
+
+
+@dataclass(frozen=True, slots=True)
+class Check:
+    """One requirement of a principle, with its result in the run."""
+
+    asks: str
+    """The requirement."""
+    met: bool
+    """Whether it is met; False if it was not measured."""
+    found: str
+    """The metric, in words."""
+
+
+@dataclass(frozen=True, slots=True)
+class Principle:
+    """One principle, and how far this run covers it."""
+
+    number: str
+    """I to VII."""
+    name: str
+    """Its name."""
+    needs_cryptography: bool
+    """Whether Macq 2021 says that it needs cryptography."""
+    mechanism: str
+    """The mechanism of this program that supports it."""
+    checks: tuple[Check, ...]
+    """Its checks."""
+    shown_by: str
+    """The command that shows it, with RUN for the directory of the run."""
+
+    @property
+    def cover(self) -> Cover:
+        """How far the run covers it, according to the checks."""
+        met = [each.met for each in self.checks]
+        return "covered" if all(met) else "partly" if any(met) else "uncovered"
+
+
+def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, ...]:
+    """Assess the seven principles. `tolerated_loss_ppm` is the run's own ε_L."""
+    return (
+        Principle(
+            "I",
+            "human agency and oversight",
+            False,
+            "a candidate counts only if hospitals vote for it; experts' opinions are recorded on "
+            "the ledger",
+            _oversight(measured),
+            "tclearn ledger log RUN",
+        ),
+        Principle(
+            "II",
+            "technical robustness and safety",
+            True,
+            "signed statements, agreement under quorum sets, validation on G and L, an audit",
+            _robustness(measured),
+            "tclearn audit RUN",
+        ),
+        Principle(
+            "III",
+            "privacy and data governance",
+            True,
+            "federated learning: records stay local; the genesis commits to the data",
+            _privacy(measured),
+            "tclearn report RUN",
+        ),
+        Principle(
+            "IV",
+            "transparency",
+            True,
+            "every candidate, verdict and reason is on the ledger, signed by its author",
+            _transparency(measured),
+            "tclearn ledger export RUN",
+        ),
+        Principle(
+            "V",
+            "diversity, non-discrimination and fairness",
+            True,
+            "every hospital leads in turn, has a vote, and validates on its own patients (L)",
+            _fairness(measured, tolerated_loss_ppm),
+            "tclearn report RUN",
+        ),
+        Principle(
+            "VI",
+            "societal and environmental wellbeing",
+            False,
+            "the cost of a run is recorded for each stage",
+            _wellbeing(measured),
+            "tclearn report RUN",
+        ),
+        Principle(
+            "VII",
+            "accountability",
+            False,
+            "append-only replicas that anybody can audit; evidence identifies equivocators",
+            _accountability(measured),
+            "tclearn audit RUN --level L5",
+        ),
+    )
+
+
+def _oversight(measured: Measured) -> tuple[Check, ...]:
+    recorded = measured.recorded
+    accepted = 0 if recorded is None else recorded.accepted_count
+    refused = 0 if recorded is None else recorded.refusal_count
+    opinions = 0 if recorded is None else recorded.opinion_count
+    return (
+        Check(
+            "every accepted model passed a vote",
+            accepted > 0 and _held(measured, "validity"),
+            f"{accepted} models accepted, {refused} verdicts against candidates",
+        ),
+        Check("people's opinions are recorded", opinions > 0, f"{opinions} opinions and reviews"),
+    )
+
+
+def _robustness(measured: Measured) -> tuple[Check, ...]:
+    traffic = measured.traffic
+    clear = None if traffic is None else traffic.clear_share()
+    total = len(measured.invariants)
+    return (
+        Check(
+            "the invariants hold",
+            0 < total == measured.held_count,
+            f"{measured.held_count} of {total} held",
+        ),
+        Check(
+            "a Byzantine hospital is tolerated",
+            bool(measured.tolerated_count),
+            _count(measured.tolerated_count, "tolerated in the worst case"),
+        ),
+        Check(
+            "models and records are authentic",
+            measured.audit.judgement is not Judgement.INVALID,
+            f"audit: {measured.audit.judgement.value}, {measured.audit.counters.verified} "
+            "distinct signatures verified",
+        ),
+        Check(
+            "traffic is encrypted",
+            clear == 0,
+            "not measured"
+            if clear is None
+            else f"{percent_of_one(clear, 0)} of the bytes sent are readable",
+        ),
+    )
+
+
+def _privacy(measured: Measured) -> tuple[Check, ...]:
+    recorded, traffic = measured.recorded, measured.traffic
+    stages = () if traffic is None else tuple(traffic.size_bytes)
+    stated = 0 if recorded is None else recorded.committed_count
+    members = 0 if recorded is None else recorded.hospital_count
+    updates, hidden = (0, 0) if recorded is None else (recorded.update_count, recorded.hidden_count)
+    clear = None if traffic is None else traffic.clear_share("update", "model")
+    stay = "records" not in stages
+    return (
+        Check(
+            "records stay at their hospital",
+            bool(stages) and stay,
+            f"sent: {', '.join(stages)}{'; no records' if stay else ''}"
+            if stages
+            else "not measured",
+        ),
+        Check(
+            "data is committed to before it is used",
+            0 < members == stated,
+            f"{stated} of {members} members in the genesis",
+        ),
+        Check(
+            "models and updates are encrypted in transit",
+            clear == 0,
+            "not measured"
+            if clear is None
+            else f"{percent_of_one(clear, 0)} of their bytes are plaintext",
+        ),
+        Check(
+            "the update of a single hospital is hidden",
+            0 < updates == hidden,
+            "encrypted, but not hidden from a malicious member"
+            if measured.encrypts_updates
+            else f"{hidden} of {updates} updates masked, only their sum revealed",
+        ),
+    )
+
+
+def _transparency(measured: Measured) -> tuple[Check, ...]:
+    recorded = measured.recorded
+    if recorded is None:
+        return (Check("the history can be read", False, "no replica can be read"),)
+    return (
+        Check(
+            "contributions to a model are traceable",
+            0 < recorded.update_count == recorded.attested_count,
+            f"{recorded.attested_count} of {recorded.update_count} updates signed by their authors",
+        ),
+        Check(
+            "a refusal gives its reason",
+            recorded.refusal_count == recorded.explained_count,
+            f"{recorded.explained_count} of {recorded.refusal_count} refusals",
+        ),
+        Check(
+            "an update can be checked without being shown",
+            0 < recorded.update_count == recorded.proven_count <= _verified_count(measured),
+            _proofs(measured, recorded.update_count),
+        ),
+    )
+
+
+def _verified_count(measured: Measured) -> int:
+    """Proofs that the audit verified; none count if one is invalid."""
+    invalid = any(each.code.startswith("BAD_PROOF") for each in measured.audit.findings)
+    return 0 if invalid else measured.audit.counters.proofs
+
+
+def _proofs(measured: Measured, update_count: int) -> str:
+    rule, count = measured.audit.norm, min(_verified_count(measured), update_count)
+    if rule is None or not count:
+        return f"0 of {update_count} updates have a verified norm proof"
+    return f"{rule_words(rule)} for {count} of {update_count} updates, verified by the audit"
+
+
+def _fairness(measured: Measured, tolerated_loss_ppm: int) -> tuple[Check, ...]:
+    recorded = measured.recorded
+    return (
+        Check(
+            "every hospital contributes",
+            recorded is not None and recorded.contributor_count == recorded.hospital_count,
+            "not measured"
+            if recorded is None
+            else f"{recorded.contributor_count} of {recorded.hospital_count} hospitals have an "
+            "update in an accepted model",
+        ),
+        _evenness(recorded, tolerated_loss_ppm),
+    )
+
+
+def _evenness(recorded: LedgerCounts | None, tolerated_loss_ppm: int) -> Check:
+    asks = "the model serves no hospital much worse than the others"
+    scores = {} if recorded is None else recorded.local_scores
+    if not scores:
+        return Check(asks, False, "not measured: no model was accepted with scores on L")
+    worst = min(scores, key=lambda node: (scores[node], node))
+    mean = sum(scores.values()) / len(scores)
+    found = (
+        f"worst on its own L: {worst} with {percent(scores[worst])}, mean {percent(mean)}, "
+        f"tolerated {percent(tolerated_loss_ppm)} less"
+    )
+    return Check(asks, scores[worst] >= mean - tolerated_loss_ppm, found)
+
+
+def _wellbeing(measured: Measured) -> tuple[Check, ...]:
+    accepted = 0 if measured.recorded is None else measured.recorded.accepted_count
+    traffic = measured.traffic
+    if traffic is None or measured.busy_us is None:
+        cost = Check("the cost of a model is known", False, "not measured")
+    else:
+        each = duration(measured.busy_us / accepted) if accepted else ""
+        share = f", {each} for each model accepted" if accepted else ""
+        cost = Check(
+            "the cost of a model is known",
+            True,
+            f"{duration(measured.busy_us)} of simulated computing{share}; "
+            f"{size(sum(traffic.size_bytes.values()))} sent",
+        )
+    return (cost, Check("energy and effects on society are known", False, "not measured"))
+
+
+def _accountability(measured: Measured) -> tuple[Check, ...]:
+    audit = measured.audit
+    return (
+        Check(
+            "an audit verifies every block",
+            audit.judgement is Judgement.VALID,
+            f"{audit.judgement.value}: {audit.counters.records} blocks, {len(audit.findings)} "
+            "findings",
+        ),
+        Check(
+            "evidence convicts only Byzantine hospitals",
+            _held(measured, "accountability"),
+            measured.invariants.get("accountability", "not measured"),
+        ),
+    )
+
+
+def _held(measured: Measured, invariant: str) -> bool:
+    return measured.invariants.get(invariant) == "held"
+
+
+def _count(count: int | None, words: str) -> str:
+    return "not settled in time" if count is None else f"{count} {words}"

@@ -1,0 +1,37 @@
+"""The section of a run's report on records that arrive over the years."""
+
+from collections.abc import Iterator
+
+from tclearn.config.units import PPM
+from tclearn.formatting.shell import command_line
+from tclearn.simulation.runs.records import years_table
+from tclearn.simulation.runs.results import RunResult
+
+from .chart import ChartAxis, Line, LineChart
+from .page_parts import PageSection
+from .palette import series
+
+
+def records_section(run: RunResult) -> Iterator[PageSection]:
+    """Yield the section of a run that has measured its years."""
+    found = run.facts.records
+    if found is None or not found.years:
+        return
+    years = tuple(each.year for each in found.years)
+    ours = tuple(each.coalition / PPM for each in found.years)
+    theirs = tuple(each.first_data / PPM for each in found.years)
+    chart = LineChart(
+        key="arrivals",
+        title="Score on T over the years",
+        about="T grows with every block. The baseline is the same hospitals, without faults, "
+        "training and validating on their first block only.",
+        x=ChartAxis("year", whole=True),
+        y=ChartAxis("score on T", percent=True),
+        lines=(
+            Line("this coalition", years, ours, series(0)),
+            Line("first block only", years, theirs, series(1), symbol="square"),
+        ),
+    )
+    words = "A hospital commits to each new block of records before it trains on it. To list them:"
+    command = command_line(["tclearn", "ledger", "data-at", str(run.path), f"year {years[-1]}"])
+    yield PageSection("records", "Arriving records", words, (chart, years_table(found)), command)

@@ -1,0 +1,387 @@
+"""Charts of a run's tables: learning, validation and costs."""
+
+import math
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any, Literal
+
+from tclearn.formatting.humanize import duration, percent, plural, size
+from tclearn.formatting.parts import Role
+from tclearn.simulation.runs.recalls import restored_heights
+from tclearn.simulation.runs.results import RunResult
+
+from .chart import Band, BarChart, Bars, ChartAxis, HeatMap, Line, LineChart, Look
+from .downsampling import PLACES_MAX, POINTS_MAX, grouped, heights_of
+from .page_parts import Part
+from .palette import series
+from .setup_part import bands
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+_MILLION = 1_000_000
+_ROLLBACK = "roll-back"
+_TYPES: dict[str, tuple[str, Role]] = {
+    "accepted": ("accepted", "accepted"),
+    "rejected": ("rejected", "rejected"),
+}
+
+
+def learning_charts(run: RunResult) -> Iterator[Part]:
+    """Accuracy and loss on G per round.
+
+    Raises:
+        ReportError: The table of rounds is missing or damaged.
+    """
+    rounds = run.rounds
+    rounds = rounds[rounds["type"].isin(list(_TYPES))]
+    spans = bands(run.scenario, run.rounds)
+    yield _accuracy(run, rounds, spans)
+    if rounds["global_loss"].notna().any():
+        yield _loss(rounds, spans)
+
+
+def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
+    current = _current_scores(run)
+    lines = [current]
+    for kind, (name, role) in _TYPES.items():
+        chosen = rounds[(rounds["type"] == kind) & rounds["global_score"].notna()]
+        if kind == "accepted" and len(chosen) > POINTS_MAX:
+            continue  # the line shows them
+        lines.append(
+            Line(
+                f"candidate {name}",
+                tuple(int(each) for each in chosen["height"]),
+                tuple(int(each) / _MILLION for each in chosen["global_score"]),
+                role,
+                "points",
+                "circle" if kind == "accepted" else "cross",
+                notes=tuple(
+                    f"height {row.height}: {percent(row.global_score)}, {name}\n"
+                    f"proposed by {row.proposer}, {row.accept_count} for, "
+                    f"{row.reject_count} against"
+                    for row in _rows(chosen)
+                ),
+            )
+        )
+    lines.append(_rollbacks(run, current))
+    return LineChart(
+        "accuracy",
+        "Score of each candidate on G",
+        f"The score is {run.scenario.validation.score}. The line is the current model.",
+        ChartAxis("height", whole=True),
+        ChartAxis("score on G", percent=True),
+        tuple(line for line in lines if line.x),
+        spans,
+    )
+
+
+def _current_scores(run: RunResult) -> Line:
+    """The score of the current model after each round and rollback, from the initial model on."""
+    score, rounds = run.facts.global_score, run.rounds
+    restored = restored_heights(run.path) if (rounds["type"] == _ROLLBACK).any() else {}
+    now = None if score is None or score.first is None else score.first / _MILLION
+    scores = {0: now}
+    for row in _rows(rounds[rounds["type"].isin([*_TYPES, _ROLLBACK])]):
+        if row.type == "accepted":
+            now = int(row.global_score) / _MILLION
+        elif row.type == _ROLLBACK:
+            now = scores.get(restored[row.height]) if row.height in restored else None
+        scores[int(row.height)] = now
+    return Line("current model", tuple(scores), tuple(scores.values()), "global", "steps")
+
+
+def _rollbacks(run: RunResult, current: Line) -> Line:
+    heights = tuple(map(int, run.rounds[run.rounds["type"] == _ROLLBACK]["height"]))
+    scores = dict(zip(current.x, current.y, strict=True))
+    notes = tuple(f"height {each}: an earlier model is restored" for each in heights)
+    places = tuple(scores[each] for each in heights)
+    return Line("rollback", heights, places, "local", "points", "diamond", notes=notes, size=2)
+
+
+def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
+    lines = []
+    for kind, (name, role) in _TYPES.items():
+        chosen = rounds[(rounds["type"] == kind) & rounds["global_loss"].notna()]
+        losses = [float(each) for each in chosen["global_loss"]]
+        joined: Look = "line" if len(chosen) > POINTS_MAX else "line+points"
+        lines.append(
+            Line(
+                f"candidate {name}",
+                tuple(int(each) for each in chosen["height"]),
+                tuple(each if 0 < each < math.inf else None for each in losses),
+                role,
+                joined if kind == "accepted" else "points",
+                "circle" if kind == "accepted" else "cross",
+                notes=tuple(
+                    f"height {height}: loss {loss:.4g}, {name}"
+                    for height, loss in zip(chosen["height"], losses, strict=True)
+                ),
+            )
+        )
+    return LineChart(
+        "loss",
+        "Loss of each candidate on G",
+        "Cross entropy on a logarithmic scale. An infinite loss is a gap.",
+        ChartAxis("height", whole=True),
+        ChartAxis("cross entropy", log=True),
+        tuple(line for line in lines if line.x),
+        spans,
+    )
+
+
+def judgement_charts(run: RunResult) -> Iterator[Part]:
+    """Scores by hospital and round on G and on L, and votes by round.
+
+    Raises:
+        ReportError: A table is missing or damaged.
+    """
+    refused = {
+        (int(row.slot), str(row.hospital)): str(row.reason)
+        for row in _rows(run.verdicts)
+        if not row.accept
+    }
+    for on, letter in (("global", "G"), ("local", "L")):
+        chart = _scores(run, "global" if on == "global" else "local", letter, refused)
+        if chart is not None:
+            yield chart
+    yield _votes(run) if len(run.rounds) <= POINTS_MAX else _summed_votes(run)
+
+
+def _scores(
+    run: RunResult,
+    on: Literal["global", "local"],
+    letter: str,
+    refused: dict[tuple[int, str], str],
+) -> HeatMap | None:
+    table = run.scores(on)
+    if table.empty or not table.notna().any(axis=None):
+        return None
+    slots = grouped([int(each) for each in table.index], PLACES_MAX)
+    hospitals = _in_order(run, map(str, table.columns))
+    values = [list(map(_lowest, grouped(_whole(table[each]), PLACES_MAX))) for each in hospitals]
+    reasons = [
+        [sorted({refused[at, each] for at in group if (at, each) in refused}) for group in slots]
+        for each in hospitals
+    ]
+    known = [each for row in values for each in row if each is not None]
+    whose = "the common validation set" if on == "global" else "its own local validation set"
+    lowest = f" A cell is the lowest score of {len(slots[0])} rounds." if len(slots[0]) > 1 else ""
+    return HeatMap(
+        f"scores-{on}",
+        f"Scores on {letter}",
+        f"Each hospital's measurement on {letter}, {whose}.{lowest} A cross marks a rejection, a "
+        "gap a score that was not measured.",
+        ChartAxis("height"),
+        ChartAxis(""),
+        tuple(str(group[0]) for group in slots),
+        tuple(hospitals),
+        tuple(map(tuple, values)),
+        ChartAxis("score", min(0.5, *known) if known else 0.0, 1.0, percent=True),
+        tuple(tuple("✕" if each else "" for each in row) for row in reasons),
+        tuple(
+            tuple(
+                _score_note(hospital, letter, *cell) for cell in zip(slots, row, why, strict=True)
+            )
+            for hospital, row, why in zip(hospitals, values, reasons, strict=True)
+        ),
+    )
+
+
+def _lowest(scores: Sequence[int | None]) -> float | None:
+    return min((each / _MILLION for each in scores if each is not None), default=None)
+
+
+def _score_note(
+    hospital: str, letter: str, slots: Sequence[int], value: float | None, reasons: Sequence[str]
+) -> str:
+    score = "not measured" if value is None else percent(value * _MILLION)
+    judged = f"refused: {', '.join(reasons)}" if reasons else "accepted"
+    return f"{hospital}, {heights_of(slots)}\n{letter}: {score}\n{judged}"
+
+
+def _in_order(run: RunResult, names: Iterable[str]) -> list[str]:
+    """Names in the order of the scenario; other names come last."""
+    place = {name: number for number, name in enumerate(run.scenario.instances)}
+    return sorted(names, key=lambda name: (place.get(name, len(place)), name))
+
+
+def _rows(table: "pd.DataFrame") -> Iterable[Any]:
+    """The rows of a table, its columns as their attributes."""
+    return table.itertuples()
+
+
+def _whole(column: "pd.Series[int]") -> list[int | None]:
+    missing = column.isna()
+    return [None if gap else int(each) for each, gap in zip(column, missing, strict=True)]
+
+
+def _votes(run: RunResult) -> BarChart:
+    rounds = run.rounds
+    heights = tuple(int(each) for each in rounds["height"])
+    notes = tuple(
+        f"height {row.height}, {row.type}\n{row.accept_count} for, {row.reject_count} against"
+        + (f" ({row.reject_reasons})" if row.reject_reasons else "")
+        + f"\n{plural(int(row.voter_count), 'vote')} in the certificate"
+        for row in _rows(rounds)
+    )
+    return BarChart(
+        "votes",
+        "Verdicts per round",
+        "The verdicts in each block. A block may be committed before all verdicts have arrived.",
+        ChartAxis("height", whole=True),
+        ChartAxis("verdicts"),
+        heights,
+        (
+            Bars("for", tuple(map(int, rounds["accept_count"])), "accepted", notes),
+            Bars("against", tuple(map(int, rounds["reject_count"])), "rejected", notes),
+        ),
+        stacked=True,
+    )
+
+
+def _summed_votes(run: RunResult) -> BarChart:
+    heights, accepting, refusing = (
+        grouped([int(each) for each in run.rounds[column]], PLACES_MAX)
+        for column in ("height", "accept_count", "reject_count")
+    )
+    in_favour, against = tuple(map(sum, accepting)), tuple(map(sum, refusing))
+    notes = tuple(
+        f"{heights_of(group)}\n{yes} for, {no} against"
+        for group, yes, no in zip(heights, in_favour, against, strict=True)
+    )
+    return BarChart(
+        "votes",
+        "Verdicts over the run",
+        f"A bar sums the verdicts of {len(heights[0])} blocks.",
+        ChartAxis("height", whole=True),
+        ChartAxis("verdicts"),
+        tuple(group[0] for group in heights),
+        (Bars("for", in_favour, "accepted", notes), Bars("against", against, "rejected", notes)),
+        stacked=True,
+    )
+
+
+def traffic_charts(run: RunResult) -> Iterator[Part]:
+    """Latency per round, bytes between hospitals, messages and bytes by kind, cost per stage.
+
+    Raises:
+        ReportError: A table is missing or damaged.
+    """
+    yield _latency(run)
+    yield _between(run)
+    stages = run.stages
+    yield from _stages(stages, "computing", "busy_us")
+    yield from _stages(stages, "sending", "size_bytes")
+
+
+def _latency(run: RunResult) -> LineChart:
+    rounds = run.rounds
+    times = [0, *(int(each) for each in rounds["decided_us"])]
+    spans = [end - start for start, end in pairwise(times)]
+    lines = []
+    kinds = [str(each) for each in rounds["type"]]
+    for number, kind in enumerate(dict.fromkeys(kinds)):
+        chosen = [index for index, each in enumerate(kinds) if each == kind]
+        name, role = _TYPES.get(kind, (kind, series(number + 3)))
+        if len(chosen) > POINTS_MAX:
+            groups = grouped(chosen, POINTS_MAX)
+            chosen = [max(group, key=spans.__getitem__) for group in groups]
+            name = f"{name} (slowest of {len(groups[0])})"
+        lines.append(
+            Line(
+                name,
+                tuple(int(rounds["height"].iloc[index]) for index in chosen),
+                tuple(spans[index] / 1000 for index in chosen),
+                role,
+                "points",
+                {"accepted": "circle", "rejected": "cross"}.get(kind, "diamond"),  # type: ignore[arg-type]  # symbols by name
+                notes=tuple(
+                    f"height {rounds['height'].iloc[index]}, {kind}\n{duration(spans[index])}"
+                    for index in chosen
+                ),
+            )
+        )
+    return LineChart(
+        "latency",
+        "Latency per round",
+        "Simulated time between two blocks: training, validation and agreement.",
+        ChartAxis("height", whole=True),
+        ChartAxis("milliseconds", low=0),
+        tuple(lines),
+        bands(run.scenario, rounds),
+    )
+
+
+def _between(run: RunResult) -> HeatMap:
+    table = run.messages
+    names = _in_order(run, {*table["sender"], *table["receiver"]})
+    sent = {(row.sender, row.receiver): row for row in _rows(table)}
+    values, notes = [], []
+    for sender in names:
+        row_values: list[float | None] = []
+        row_notes = []
+        for receiver in names:
+            row = sent.get((sender, receiver))
+            row_values.append(None if row is None else int(row.size_bytes) / _MILLION)
+            row_notes.append(
+                ""
+                if row is None
+                else (
+                    f"{sender} → {receiver}\n{plural(int(row.message_count), 'message')}, "
+                    f"{size(int(row.size_bytes))}\n{row.held_count} delayed, {row.dropped_count} "
+                    "lost"
+                )
+            )
+        values.append(tuple(row_values))
+        notes.append(tuple(row_notes))
+    total = int(table["size_bytes"].sum())
+    return HeatMap(
+        "bytes-between",
+        "Bytes between hospitals",
+        f"In total {plural(int(table['message_count'].sum()), 'message')}, {size(total)}.",
+        ChartAxis("to"),
+        ChartAxis("from"),
+        tuple(names),
+        tuple(names),
+        tuple(values),
+        ChartAxis(
+            "megabytes", 0.0, max([*filter(None, (each for row in values for each in row)), 0.0])
+        ),
+        notes=tuple(notes),
+    )
+
+
+def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart]:
+    """One bar per stage, over all hospitals, with the count of messages where they are sent."""
+    chosen = stages[stages["kind"] == kind]
+    if chosen.empty:
+        return
+    sums = chosen.groupby("stage", sort=False)[[column, "message_count"]].sum()
+    sums = sums.sort_values(column, ascending=False)
+    names = tuple(str(each) for each in sums.index)
+    amounts = [int(each) for each in sums[column]]
+    if kind == "computing":
+        title, unit, scale = "Computing by purpose", "simulated seconds", _MILLION
+        about = "Simulated time of all hospitals together."
+        notes = [f"{name}: {duration(each)}" for name, each in zip(names, amounts, strict=True)]
+    else:
+        title, unit, scale = "Traffic by purpose", "megabytes", _MILLION
+        about = "Bytes sent by all hospitals together."
+        counts = [int(each) for each in sums["message_count"]]
+        notes = [
+            f"{name}: {plural(count, 'message')}, {size(each)}"
+            for name, count, each in zip(names, counts, amounts, strict=True)
+        ]
+    role: Role = "series-1" if kind == "computing" else "series-2"
+    bars = Bars(unit, tuple(each / scale for each in amounts), role, tuple(notes))
+    yield BarChart(
+        f"stages-{kind}",
+        title,
+        about,
+        ChartAxis(""),
+        ChartAxis(unit),
+        names,
+        (bars,),
+        lying=True,
+    )

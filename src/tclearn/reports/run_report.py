@@ -1,0 +1,330 @@
+"""The report of a run, as charts, tables and text."""
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Literal
+
+from tclearn.analysis.run_measurements import Measured, measure
+from tclearn.config.errors import SimulationError
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.errors import CryptoError
+from tclearn.formatting.humanize import plural
+from tclearn.formatting.parts import Role, Span, Table
+from tclearn.formatting.shell import shell_word
+from tclearn.ledger.audit import AuditReport, Judgement
+from tclearn.ledger.audit.attribution import ProvenFault, charges
+from tclearn.ledger.errors import LedgerError
+from tclearn.simulation.adversaries import expanded
+from tclearn.simulation.engine.findings import Ending
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.summary import FAILED, RUNNING
+from tclearn.simulation.runs.summary_text import measured as measurements
+from tclearn.simulation.runs.summary_text import secrecy_limit
+
+from .animation import AnimationPart, gather
+from .audit_part import audit_section
+from .audit_report import MEANINGS
+from .blocks import ReplicaBlocks, blocks_table, read_replica
+from .page_parts import Absent, Page, PageSection, Part, Verdict
+from .records_part import records_section
+from .run_charts import judgement_charts, learning_charts, traffic_charts
+from .screening_part import screening_section
+from .security_charts import security_parts
+from .setup_part import faults_table
+from .summary import story
+from .trust_chart import quorum_set_table, trust_chart
+
+_STATES: dict[Judgement, Literal["good", "bad", "unsure"]] = {
+    Judgement.VALID: "good",
+    Judgement.INVALID: "bad",
+}
+MARKS: dict[str, tuple[str, Role]] = {
+    "held": ("✓ held", "accepted"),
+    "violated": ("✕ violated", "rejected"),
+    "undecided": ("? undecided", "undecided"),
+}
+"""The text and the colour of each status."""
+
+
+def run_page(
+    run: RunResult, asked: Sequence[int] = (), progress: Callable[[str], None] = lambda _: None
+) -> Page:
+    """Lay out the report of a run. It includes the messages of the `asked` slots.
+
+    Raises:
+        ReportError: A file of the run is damaged, or there is no such slot.
+    """
+    scenario = run.scenario
+    progress("reading the ledger")
+    replica = read_replica(run.path)
+    progress("reading the trace")
+    played = _animation(run, replica, asked)
+    progress("auditing the ledgers")
+    measured, security = _measured(run)
+    audit = None if measured is None else measured.audit
+    charged = [] if audit is None else charges(audit.findings, audit.recorded)
+    return Page(
+        "tclearn · report of a run",
+        scenario.name,
+        story(run, charged),
+        " ".join(filter(None, (scenario.description, secrecy_limit(scenario)))),
+        _verdict(_stated(run), audit),
+        tuple(_run_facts(run, charged)),
+        (
+            _setup(run),
+            *records_section(run),
+            *_outcome(run),
+            *screening_section(run),
+            *([] if audit is None else [audit_section(run.path, audit)]),
+            PageSection(
+                "cost",
+                "Time and traffic",
+                "Time is simulated from a cost profile. Messages have their real sizes; the "
+                "overhead of transport encryption is computed from its format.",
+                tuple(_or_absent("Latency, messages and costs", lambda: traffic_charts(run))),
+            ),
+            PageSection(
+                "trust",
+                "Trust",
+                "Each hospital declares a quorum set: the hospitals whose votes it needs before "
+                "it decides a value.",
+                (
+                    trust_chart(scenario, _faults(scenario), replica, charged),
+                    quorum_set_table(scenario),
+                ),
+            ),
+            PageSection(
+                "messages",
+                "Messages and votes",
+                "The recorded messages of one slot. Play them, or step through them.",
+                (played,),
+            ),
+            _ledger(run, replica),
+            PageSection(
+                "security",
+                "Measures and principles",
+                "Computed from this run and its audit. They describe this run and prove nothing.",
+                security,
+            ),
+        ),
+        tuple(_repeat(run)),
+    )
+
+
+def _setup(run: RunResult) -> PageSection:
+    """The sections on the setup of the run."""
+    scenario = run.scenario
+    faults = (
+        faults_table(scenario) if scenario.faults else Absent("Faults", "the scenario has none")
+    )
+    protocol = f"{scenario.protocol.name}, {_rule(scenario)}"
+    words = (
+        f"{plural(len(scenario.hospitals), 'hospital')} train for "
+        f"{plural(scenario.rounds, 'round')} (scheme {scenario.training.scheme}) and agree by "
+        f"{protocol}. To repeat the run:"
+    )
+    return PageSection("scenario", "Scenario", words, (faults,), run.facts.repeat or "")
+
+
+def _outcome(run: RunResult) -> Iterator[PageSection]:
+    """The sections on the tables and the summary of the run."""
+    yield PageSection(
+        "learning",
+        "Learning",
+        "Each round has one candidate model. All hospitals know the validation set G.",
+        tuple(_or_absent("Score and loss per round", lambda: learning_charts(run))),
+    )
+    yield PageSection(
+        "judgement",
+        "Judgement",
+        "Each hospital validates each candidate on G and on local patients (L), then votes.",
+        tuple(_or_absent("Scores and votes", lambda: judgement_charts(run))),
+    )
+    yield PageSection(
+        "invariants",
+        "Invariants",
+        "The simulator checks these properties from outside the hospitals. The author of the "
+        "scenario states which are expected to hold.",
+        (_invariants(run),),
+    )
+
+
+def _ledger(run: RunResult, replica: ReplicaBlocks | None) -> PageSection:
+    return PageSection(
+        "ledger",
+        "Ledger",
+        "Every hospital has its own replica. To read a replica with all fields and signatures:",
+        (
+            Absent("The ledger", "its replicas are unreadable or differ in their genesis")
+            if replica is None
+            else blocks_table(replica),
+        ),
+        f"tclearn ledger log {shell_word(str(run.path))}",
+    )
+
+
+def _or_absent(what: str, make: Callable[[], Iterator[Part]]) -> list[Part]:
+    """The parts that can be built, up to the first missing table."""
+    parts: list[Part] = []
+    try:
+        for part in make():
+            parts.append(part)  # noqa: PERF402 (those before an error are kept)
+    except (ReportError, LedgerError, CryptoError, SimulationError) as error:
+        parts.append(Absent(what, str(error)))
+    return parts
+
+
+def _measured(run: RunResult) -> tuple[Measured | None, tuple[Part, ...]]:
+    """The measurements of a run, with its audit, and the parts that show them."""
+    try:
+        measured = measure(run)
+    except (ReportError, LedgerError, CryptoError, SimulationError) as error:
+        return None, (Absent("Measures of security", str(error)),)
+    return measured, tuple(security_parts(measured, run.scenario.validation.epsilon_local_ppm))
+
+
+def _verdict(stated: Verdict, audit: AuditReport | None) -> Verdict:
+    """The audit's verdict, then the run's own, in the worse colour of the two."""
+    if audit is None:
+        return Verdict("unsure", f"Not audited · {stated.words}", stated.reason)
+    judgement = audit.judgement
+    state = _STATES.get(judgement, "unsure")
+    if stated.state == "bad" or (stated.state == "unsure" and state == "good"):
+        state = stated.state
+    names = sorted({name for each in audit.findings for name in each.culprits})
+    found = plural(len(audit.findings), "finding") if audit.findings else MEANINGS[judgement]
+    found += f", against {', '.join(names)}." if names else "." if audit.findings else ""
+    words = f"Audit: {judgement.value} · {stated.words}"
+    return Verdict(state, words, f"{found} The run reports: {stated.reason}")
+
+
+def _stated(run: RunResult) -> Verdict:
+    """The verdict that the run itself reports."""
+    if run.status == FAILED:
+        return Verdict("bad", "The run failed", run.facts.reason or "")
+    if run.status == RUNNING:
+        return Verdict(
+            "unsure",
+            "The run did not finish",
+            "The run is in progress or was killed. This page shows the data recorded so far.",
+        )
+    if run.status == Ending.INTERRUPTED:
+        return Verdict(
+            "unsure",
+            "The run was interrupted",
+            "A signal stopped the run early. This page shows the data recorded until then.",
+        )
+    verdicts, unexpected = run.facts.verdicts, run.facts.unexpected
+    if unexpected:
+        words = (f"{name} {each.verdict} ({each.reason})" for name, each in unexpected.items())
+        return Verdict("bad", "Not as expected", f"{'; '.join(words)}.")
+    broken = [name for name, each in verdicts.items() if each.verdict != "held"]
+    held = plural(len(verdicts) - len(broken), "invariant")
+    if not broken:
+        return Verdict("good", "As expected", f"All {held} held.")
+    others = f"{', '.join(broken)} did not, as the author of the scenario expects"
+    return Verdict("good", "As expected", f"{held} held; {others}.")
+
+
+def _invariants(run: RunResult) -> Part:
+    rows = []
+    for name, each in run.facts.verdicts.items():
+        words, role = MARKS.get(each.verdict, (each.verdict, None))
+        rows.append(
+            (
+                name,
+                Span(words, role),
+                Span(each.expected, None if each.as_expected else "rejected"),
+                each.reason,
+            )
+        )
+    if not rows:
+        return Absent("The invariants", f"the run is {run.status}: they are reported when it stops")
+    columns = ("invariant", "verdict", "expected", "why")
+    return Table(columns, tuple(rows), key="invariants")
+
+
+def _run_facts(run: RunResult, charged: Sequence[ProvenFault]) -> Iterator[tuple[str, str]]:
+    facts = run.facts
+    names = dict.fromkeys(str(each.node) for each in charged)
+    yield "proven faulty", ", ".join(names) or "nobody"
+    if facts.quarantined_honest:
+        yield "quarantined without evidence", ", ".join(facts.quarantined_honest)
+    yield from measurements(facts)
+    if run.status in frozenset(Ending) and facts.reason:
+        yield "stopped", facts.reason
+
+
+def _rule(scenario: Scenario) -> str:
+    if scenario.protocol.name == "authority":
+        return "one hospital decides"
+    if scenario.protocol.quorum is not None:
+        return f"{scenario.protocol.quorum} hospitals decide"
+    return f"rule {scenario.protocol.rule}"
+
+
+def _repeat(run: RunResult) -> Iterator[tuple[str, str]]:
+    facts = run.facts
+    for name, words in (
+        ("repeat", facts.repeat),
+        ("started", facts.started),
+        ("chain id", facts.chain_id),
+        ("chain head", facts.chain_head),
+        ("trace digest", facts.trace_digest),
+    ):
+        if words is not None:
+            yield name, words
+    if facts.environment is not None:
+        yield "versions", ", ".join(f"{name} {each}" for name, each in facts.environment.items())
+
+
+def _faults(scenario: Scenario) -> Scenario:
+    """The scenario with its splits expanded into faults, if they can be planned."""
+    try:
+        return expanded(scenario)
+    except SimulationError:
+        return scenario
+
+
+def _animation(run: RunResult, replica: ReplicaBlocks | None, asked: Sequence[int]) -> Part:
+    scenario = _faults(run.scenario)
+    special = dict(_special(run, replica))
+    try:
+        found = gather(run.events(), scenario.instances, special, asked)
+    except ReportError as error:
+        if asked:
+            raise
+        return Absent("The messages", str(error))
+    return found or Absent("The messages", "the trace of this run contains no slot")
+
+
+def _special(run: RunResult, replica: ReplicaBlocks | None) -> Iterator[tuple[int, str]]:
+    """Slots of interest with the reason, the most interesting first."""
+    blocks = () if replica is None else tuple(each.block.core for each in replica.blocks[1:])
+    for name, each in _times(run):
+        slot = next((core.slot for core in blocks if core.time_us >= each), None)
+        if slot is not None:
+            yield slot, f"{name} violated"
+    yield 1, "the first"
+    types: dict[str, int] = {}
+    for core in blocks:
+        kind = core.type.value
+        if kind not in ("accepted",) and types.setdefault(kind, 0) < SPECIAL_MAX:
+            types[kind] += 1
+            yield core.slot, kind
+    if blocks:
+        yield blocks[-1].slot, blocks[-1].type.value
+
+
+SPECIAL_MAX = 200
+"""The most slots of one block type that get priority."""
+
+
+def _times(run: RunResult) -> Iterator[tuple[str, int]]:
+    """The violated invariants, each with the time of the violation."""
+    for name, each in run.facts.verdicts.items():
+        if each.time_us is not None:
+            yield name, each.time_us
+
+
+__all__ = ["AnimationPart", "run_page"]

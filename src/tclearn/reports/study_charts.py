@@ -1,0 +1,355 @@
+"""Charts of a study: thresholds, curves with theory, estimates along the axes, heat maps."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from tclearn.formatting.humanize import percent_of_one
+
+from .chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
+from .page_parts import Part
+from .palette import series
+from .study_axes import (
+    FAULTY,
+    HOSPITALS,
+    Results,
+    Value,
+    Where,
+    along_axis,
+    axes_of,
+    chosen_by,
+    found_at,
+    is_number,
+    line_name,
+    lines_axis,
+    titled,
+    value_words,
+    values_of,
+)
+from .study_measures import Scale, meaning_of, other_measures, scale_of, seen_by, words_of
+from .study_thresholds import theory_name
+
+_COUNT_MAX: Final = 1000
+"""Above this, an integer axis has ticks at round numbers only."""
+
+
+def rate_parts(results: Results) -> Iterator[Part]:
+    """Rates against the share of faulty hospitals, from cells that have such an axis."""
+    axes = axes_of(results)
+    cells = [each for each in results["cells"] if is_number(each["axes"].get(FAULTY))]
+    if not cells or results["question"]["kind"] not in ("rate", "threshold"):
+        return
+    others = [each for each in axes if each[0] != FAULTY]
+    lines = lines_axis(others, FAULTY)
+    if not any(name == FAULTY for name, _ in axes):
+        axes = [*axes, (FAULTY, [])]
+    yield from chosen_by(
+        "rates", others, (FAULTY, lines), lambda where: _rates(results, cells, where, lines)
+    )
+
+
+def _rates(
+    results: Results, cells: Sequence[Results], where: Where, lines: str | None
+) -> Chart | None:
+    drawn: list[Line] = []
+    share = all(_size(each, results) for each in cells)
+    for number, value in enumerate(values_of(results, lines)):
+        point = {**where, **({} if lines is None or value is None else {lines: value})}
+        found = sorted(found_at(cells, point), key=lambda each: each["axes"][FAULTY])
+        found = [each for each in found if each["estimate"]["value"] is not None]
+        if not found:
+            continue
+        name = line_name(lines, value) or "measured"
+        places = tuple(_share(each, results) if share else each["axes"][FAULTY] for each in found)
+        drawn.append(_measured(name, places, found, Scale(1.0, ChartAxis("")), number))
+        # A deterministic prediction would be hidden under the measurement, so it is drawn as a
+        # step.
+        steps = _theory_step(results, point, share, number, drawn) if _is_sure(found) else []
+        drawn += steps or _theory_of(places, found, number, drawn)
+    if not drawn:
+        return None
+    of = results["question"].get("of") or found_measure(cells, where)
+    return LineChart(
+        "rates",
+        titled(f"How often {of} holds", where, results),
+        "Lines between points only guide the eye.",
+        ChartAxis(
+            "share of faulty hospitals" if share else "faulty hospitals",
+            percent=share,
+            whole=not share,
+        ),
+        ChartAxis("rate", -0.03, 1.05, percent=True),
+        tuple(drawn),
+    )
+
+
+def found_measure(cells: Sequence[Results], where: Where) -> str:
+    """The measure of the cells at a point."""
+    found = found_at(cells, where)
+    return str(found[0]["estimate"]["of"]) if found else "it"
+
+
+def _measured(
+    name: str, places: Sequence[float], found: Sequence[Results], scale: Scale, number: int
+) -> Line:
+    estimates = [each["estimate"] for each in found]
+    return Line(
+        name,
+        tuple(places),
+        tuple(scale.of(each["value"]) for each in estimates),
+        series(number),
+        low=tuple(scale.of(each["low"]) for each in estimates),
+        high=tuple(scale.of(each["high"]) for each in estimates),
+        notes=tuple(_estimate_note(name, each) for each in found),
+    )
+
+
+def _estimate_note(name: str, cell: Results) -> str:
+    estimate = cell["estimate"]
+    axes = ", ".join(f"{axis} {value_words(value)}" for axis, value in cell["axes"].items())
+    ends = f"{_short(estimate['low'])} to {_short(estimate['high'])}"
+    theory = estimate.get("theory")
+    said = "" if theory is None else f"\ntheory {_short(theory)}"
+    value = f"{name}: {_short(estimate['value'])} ({ends})"
+    return f"{value}\n{axes}\n{cell['replications']} replications{said}"
+
+
+def _short(value: float | None) -> str:
+    return "none" if value is None else f"{value:.4g}"
+
+
+def _is_sure(found: Sequence[Results]) -> bool:
+    """Whether every prediction of theory is deterministic."""
+    return all(each["estimate"].get("theory") in (None, 0, 1) for each in found)
+
+
+def _theory_of(
+    places: Sequence[float], found: Sequence[Results], number: int, drawn: Sequence[Line]
+) -> list[Line]:
+    """The rates that theory predicts, if any."""
+    known = [
+        (place, each["estimate"]["theory"])
+        for place, each in zip(places, found, strict=True)
+        if each["estimate"].get("theory") is not None
+    ]
+    if not known:
+        return []
+    x, y = zip(*known, strict=True)
+    return [Line(theory_name(drawn), x, y, series(number), "theory")]
+
+
+def _theory_step(
+    results: Results, where: Where, share: bool, number: int, drawn: Sequence[Line]
+) -> list[Line]:
+    """A line at the predicted threshold, between the last tolerated number and the next."""
+    lines = []
+    for each in found_at(results["thresholds"], where):
+        size = each.get("hospitals") or each["axes"].get(HOSPITALS)
+        if each["theory"] is None or (share and not size):
+            continue
+        x = (each["theory"] + 0.5) / (size if share else 1)
+        lines.append(Line(theory_name(drawn), (x, x), (0.0, 1.0), series(number), "theory"))
+    return lines[:1]
+
+
+def _size(cell: Results, results: Results) -> int | None:
+    """The number of hospitals in a cell; None if the results do not record it."""
+    count = cell["axes"].get(HOSPITALS)
+    if isinstance(count, int) and count > 0:
+        return count
+    found = results.get("hospitals")
+    return found if isinstance(found, int) and found > 0 else None
+
+
+def _share(cell: Results, results: Results) -> float:
+    return float(cell["axes"][FAULTY]) / (_size(cell, results) or 1)
+
+
+def estimate_parts(results: Results) -> Iterator[Part]:
+    """The estimates along the longest numeric axis, with one line per value of another axis.
+
+    Cells that have an axis of faulty hospitals are drawn by `rate_parts`.
+    """
+    by_faulty = any(is_number(each["axes"].get(FAULTY)) for each in results["cells"])
+    if by_faulty and results["question"]["kind"] in ("rate", "threshold"):
+        return
+    axes = axes_of(results)
+    along = along_axis(axes) or (axes[0][0] if axes else None)
+    if along is None or not results["cells"]:
+        return
+    lines = lines_axis(axes, along)
+    yield from chosen_by(
+        "estimates", axes, (along, lines), lambda where: _estimates(results, where, along, lines)
+    )
+
+
+def other_parts(results: Results) -> Iterator[Part]:
+    """Every other measure along the same axis, for the reader to choose."""
+    axes = axes_of(results)
+    along = along_axis(axes)
+    seen = {measure: seen_by(results, measure) for measure in other_measures(results)}
+    if along is None or not seen or results["thresholds"]:
+        return
+    lines = lines_axis(axes, along)
+    chosen = [("measure", list[Value](seen)), *axes]
+
+    def draw(where: Where) -> Chart | None:
+        rest = {name: value for name, value in where.items() if name != "measure"}
+        return _estimates(seen[str(where["measure"])], rest, along, lines)
+
+    yield from chosen_by("measures", chosen, (along, lines), draw)
+
+
+def _estimates(results: Results, where: Where, along: str, lines: str | None) -> Chart | None:
+    if not all(map(is_number, values_of(results, along))):
+        return _estimate_bars(results, where, along, lines)
+    drawn: list[Line] = []
+    scale = None
+    for number, value in enumerate(values_of(results, lines)):
+        point = {**where, **({} if lines is None or value is None else {lines: value})}
+        found = [
+            each
+            for each in found_at(results["cells"], point)
+            if each["estimate"]["value"] is not None
+        ]
+        if not found:
+            continue
+        scale = scale or scale_of(found[0]["estimate"]["of"], results["question"]["kind"])
+        places = [each["axes"][along] for each in found]
+        name = line_name(lines, value) or "measured"
+        drawn.append(_measured(name, places, found, scale, number))
+        drawn += _theory_of(places, found, number, drawn)
+    if scale is None:
+        return None
+    return LineChart(
+        "estimates",
+        titled(_asked(results), where, results),
+        _about(results),
+        ChartAxis(along, whole=_are_counts(results, along)),
+        scale.axis,
+        tuple(drawn),
+    )
+
+
+def _are_counts(results: Results, along: str) -> bool:
+    """Whether an axis has only integers, and few enough for a tick at each."""
+    return all(isinstance(each, int) and each < _COUNT_MAX for each in values_of(results, along))
+
+
+def _estimate_bars(results: Results, where: Where, along: str, lines: str | None) -> Chart | None:
+    """The estimates as bars, for an axis of unordered names."""
+    categories = values_of(results, along)
+    drawn: list[Bars] = []
+    scale = None
+    for number, value in enumerate(values_of(results, lines)):
+        point = {**where, **({} if lines is None or value is None else {lines: value})}
+        by_place = {
+            value_words(each["axes"][along]): each for each in found_at(results["cells"], point)
+        }
+        found = [by_place.get(value_words(each)) for each in categories]
+        known = [each["estimate"] for each in found if each is not None]
+        if not known:
+            continue
+        scale = scale or scale_of(known[0]["of"], results["question"]["kind"])
+        name = line_name(lines, value) or "measured"
+        drawn.append(
+            Bars(
+                name,
+                _ends(found, "value", scale),
+                series(number),
+                tuple("" if each is None else _estimate_note(name, each) for each in found),
+                _ends(found, "low", scale),
+                _ends(found, "high", scale),
+            )
+        )
+    if scale is None:
+        return None
+    return BarChart(
+        "estimates",
+        titled(_asked(results), where, results),
+        _about(results),
+        ChartAxis(along),
+        scale.axis,
+        tuple(map(value_words, categories)),
+        tuple(drawn),
+        lying=True,
+    )
+
+
+def _ends(found: Sequence[Results | None], end: str, scale: Scale) -> tuple[float | None, ...]:
+    return tuple(None if each is None else scale.of(each["estimate"][end]) for each in found)
+
+
+def _about(results: Results) -> str:
+    question = results["question"]
+    meaning = meaning_of(question.get("of"))
+    return f"{meaning}Intervals have {percent_of_one(question['confidence'], 0)} confidence."
+
+
+def _asked(results: Results) -> str:
+    question = results["question"]
+    of = words_of(question.get("of"))
+    match question["kind"]:
+        case "quantile":
+            share = question["quantile"]
+            return (
+                f"Median of {of}"
+                if share == 0.5
+                else f"Quantile {percent_of_one(share, 0)} of {of}"
+            )
+        case "mean":
+            return f"Mean of {of}"
+        case _:
+            return f"Rate of {of}"
+
+
+def heat_map_parts(results: Results) -> Iterator[Part]:
+    """The estimate over two axes at once, if two axes have several values."""
+    axes = axes_of(results)
+    several = [name for name, values in axes if len(values) > 1]
+    if len(several) < 2 or results["question"]["kind"] == "threshold":
+        return
+    along = along_axis([each for each in axes if each[0] in several]) or several[0]
+    along = FAULTY if FAULTY in several else along
+    down = next(name for name in several if name != along)
+    yield from chosen_by(
+        "heat", axes, (along, down), lambda where: _heat_map(results, where, along, down)
+    )
+
+
+def _heat_map(results: Results, where: Where, along: str, down: str) -> Chart | None:
+    found = found_at(results["cells"], where)
+    if not found:
+        return None
+    scale = scale_of(found[0]["estimate"]["of"], results["question"]["kind"])
+    columns, rows = values_of(results, along), values_of(results, down)
+    by_point = {
+        (value_words(each["axes"].get(down)), value_words(each["axes"].get(along))): each
+        for each in found
+    }
+    values: list[tuple[float | None, ...]] = []
+    notes: list[tuple[str, ...]] = []
+    marks: list[tuple[str, ...]] = []
+    for row in rows:
+        cells = [by_point.get((value_words(row), value_words(column))) for column in columns]
+        values.append(tuple(scale.of(c["estimate"]["value"]) if c else None for c in cells))
+        notes.append(tuple(_estimate_note(value_words(row), c) if c else "" for c in cells))
+        marks.append(tuple(scale.words(c["estimate"]["value"]) if c else "" for c in cells))
+    unit = (
+        ChartAxis(scale.axis.title, scale.axis.low, min(scale.axis.high or 1.0, 1.0))
+        if (scale.axis.low is not None)
+        else scale.axis
+    )
+    unit = ChartAxis(unit.title, unit.low, unit.high, percent=scale.axis.percent)
+    return HeatMap(
+        "heat",
+        titled(_asked(results), where, results),
+        "The same estimates over two axes.",
+        ChartAxis(along),
+        ChartAxis(down),
+        tuple(map(value_words, columns)),
+        tuple(map(value_words, rows)),
+        tuple(values),
+        unit,
+        tuple(marks) if len(columns) <= 16 else (),
+        tuple(notes),
+    )

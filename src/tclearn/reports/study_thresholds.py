@@ -1,0 +1,125 @@
+"""Charts of the thresholds of a study: measured, and computed from the quorum sets."""
+
+from collections.abc import Iterator, Sequence
+
+from tclearn.formatting.humanize import percent_of_one
+
+from .chart import BarChart, Bars, Chart, ChartAxis, Line, LineChart
+from .page_parts import Part
+from .palette import series
+from .study_axes import (
+    FAULTY,
+    HOSPITALS,
+    Results,
+    Where,
+    axes_of,
+    chosen_by,
+    found_at,
+    is_number,
+    line_name,
+    titled,
+    value_words,
+    values_of,
+)
+
+
+def threshold_parts(results: Results) -> Iterator[Part]:
+    """Located thresholds against the number of hospitals, or side by side."""
+    axes = [each for each in axes_of(results) if each[0] != FAULTY]
+    counts = next((values for name, values in axes if name == HOSPITALS), [])
+    if len(counts) > 1 and all(map(is_number, counts)):
+        lines = next(
+            (name for name, values in axes if name != HOSPITALS and 2 <= len(values) <= 8), None
+        )
+        used = (HOSPITALS, lines)
+        yield from chosen_by(
+            "thresholds", axes, used, lambda where: _threshold_lines(results, where, lines)
+        )
+    else:
+        chart = _threshold_bars(results)
+        if chart is not None:
+            yield chart
+
+
+def _threshold_lines(results: Results, where: Where, lines: str | None) -> Chart | None:
+    drawn: list[Line] = []
+    count = len(values_of(results, lines))
+    for number, value in enumerate(values_of(results, lines)):
+        point = {**where, **({} if lines is None or value is None else {lines: value})}
+        found = sorted(
+            found_at(results["thresholds"], point), key=lambda each: each["axes"][HOSPITALS]
+        )
+        located = [each for each in found if each["located"] is not None]
+        theory = [each for each in found if each["theory"] is not None]
+        name = line_name(lines, value) or "located"
+        drawn.append(
+            Line(
+                name,
+                tuple(each["axes"][HOSPITALS] for each in located),
+                tuple(each["located"] / each["axes"][HOSPITALS] for each in located),
+                series(number),
+                "points",
+                notes=tuple(_threshold_note(each, name) for each in located),
+                size=1 + 0.5 * (count - 1 - number),
+            )
+        )
+        drawn.append(
+            Line(
+                theory_name(drawn),
+                tuple(each["axes"][HOSPITALS] for each in theory),
+                tuple(each["theory"] / each["axes"][HOSPITALS] for each in theory),
+                series(number),
+                "theory",
+            )
+        )
+    sizes = [each for each in values_of(results, HOSPITALS) if isinstance(each, int | float)]
+    third = Line("a third", (min(sizes), max(sizes)), (1 / 3, 1 / 3), "neutral", "theory")
+    drawn = [line for line in drawn if line.x]
+    if not drawn:
+        return None
+    most = max(y for line in drawn for y in line.y if y is not None)
+    return LineChart(
+        "thresholds",
+        titled("Tolerated share of faulty hospitals", where, results),
+        "Points are measured by simulation, dashed lines computed from the quorum sets.",
+        ChartAxis("hospitals", whole=True),
+        ChartAxis("greatest tolerated share", 0.0, max(0.5, most) * 1.08, percent=True),
+        (*drawn, third),
+    )
+
+
+def _threshold_note(found: Results, name: str) -> str:
+    size = found["axes"].get(HOSPITALS, "")
+    theory = "no prediction" if found["theory"] is None else f"theory: {found['theory']}"
+    confidence = (
+        f"{percent_of_one(found['confidence'], 0)} confidence, {found['replications']} replications"
+    )
+    held = found.get("provisional") or f"holds with {found['located']}, not with more"
+    return f"{name}, {size} hospitals\n{held}\n{theory}\n{confidence}"
+
+
+def _threshold_bars(results: Results) -> Chart | None:
+    found = results["thresholds"]
+    several = [name for name, values in axes_of(results) if len(values) > 1 and name != FAULTY]
+    names = tuple(
+        ", ".join(value_words(each["axes"].get(name)) for name in several) or str(results["study"])
+        for each in found
+    )
+    return BarChart(
+        "thresholds",
+        "Tolerated number of faulty hospitals",
+        "Measured by simulation, with theory for comparison.",
+        ChartAxis(""),
+        ChartAxis("greatest tolerated number", whole=True),
+        names,
+        (
+            Bars("located", tuple(each["located"] for each in found), "series-1"),
+            Bars("theory", tuple(each["theory"] for each in found), "faint"),
+        ),
+        lying=True,
+    )
+
+
+def theory_name(drawn: Sequence[Line]) -> str:
+    """The legend entry of theory, which appears only once."""
+    return "" if any(line.look == "theory" for line in drawn) else "theory"

@@ -1,0 +1,143 @@
+"""Summarises a run in a sentence or two: its faults, and the coalition's response."""
+
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from tclearn.config.faults import Crash, Partition
+from tclearn.config.scenario import Scenario
+from tclearn.formatting.humanize import listed, plural, seconds
+from tclearn.ledger.audit.attribution import ProvenFault
+from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.errors import StoreError
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.walk import ChainStep, walk
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+NAMES_MAX: Final = 4
+"""More hospitals or rounds than this are counted, not named."""
+
+
+def story(run: RunResult, charged: Sequence[ProvenFault]) -> str:
+    """Tell what happened in a run; empty where it left nothing to tell."""
+    sentences = [*_violated(run), *_recalled(run), *_convicted(charged), *_disturbed(run.scenario)]
+    try:
+        poisoned = list(_poisoned(run))
+    except ReportError:
+        poisoned = []  # the run was stopped before it wrote its tables
+    return " ".join(f"{each}." for each in (*sentences, *(poisoned or _judged(run))))
+
+
+def _disturbed(scenario: Scenario) -> Iterator[str]:
+    """Partitions and crashes."""
+    for fault in scenario.faults:
+        if isinstance(fault, Partition) and fault.from_round is None:
+            end = "for good" if fault.heal_us is None else f"until {seconds(fault.heal_us)}"
+            yield f"The network was partitioned at {seconds(fault.start_us)} {end}"
+        elif isinstance(fault, Partition):
+            last = "on" if fault.until_round is None else f"to round {fault.until_round}"
+            yield f"The network was partitioned from round {fault.from_round} {last}"
+    crashed = dict.fromkeys(fault.hospital for fault in scenario.faults if isinstance(fault, Crash))
+    if crashed:
+        yield f"{_named(list(crashed), 'hospital')} crashed"
+
+
+def _violated(run: RunResult) -> Iterator[str]:
+    for name, each in run.facts.verdicts.items():
+        if each.verdict == "violated":
+            yield f"{name.capitalize()} was violated: {each.reason}"
+
+
+def _recalled(run: RunResult) -> Iterator[str]:
+    if recalls := run.facts.drill.recalls if run.facts.drill else ():
+        models = plural(sum(each.withdrawn for each in recalls), "model")
+        yield f"The coalition withdrew {models} in {plural(len(recalls), 'recall')}"
+
+
+def _convicted(charged: Sequence[ProvenFault]) -> Iterator[str]:
+    names = list(dict.fromkeys(str(each.node) for each in charged))
+    if names:
+        verb = "is" if len(names) == 1 else "are"
+        yield f"{_named(names, 'hospital')} {verb} convicted by signed evidence"
+
+
+def _poisoned(run: RunResult) -> Iterator[str]:
+    updates, rounds = run.updates, run.rounds
+    chosen = updates[updates["poisoned"]]
+    if chosen.empty:
+        return
+    hospitals = list(dict.fromkeys(map(str, chosen["hospital"])))
+    slots = sorted({int(each) for each in chosen["slot"]})
+    where = _when(run, slots)
+    fates = [str(each) for each in chosen["fate"]]
+    yield f"{_named(hospitals, 'hospital')} poisoned {where}; {_fate(fates, slots, rounds)}"
+
+
+def _when(run: RunResult, slots: Sequence[int]) -> str:
+    """Name the rounds of learning of some slots, or the slots if the ledger does not reach them."""
+    try:
+        steps = islice(walk(reference_of(run.path).directory), max(slots))
+        round_of = {
+            step.after.height + 1: step.after.round_count + 1
+            for step in steps
+            if isinstance(step, ChainStep)
+        }
+    except StoreError:
+        round_of = {}
+    unit, numbers = "slot", slots
+    if all(slot in round_of for slot in slots):
+        unit, numbers = "round", sorted({round_of[slot] for slot in slots})
+    if len(numbers) > NAMES_MAX:
+        return plural(len(numbers), unit)
+    return f"{unit}{'' if len(numbers) == 1 else 's'} {listed([str(each) for each in numbers])}"
+
+
+def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") -> str:
+    """The outcome of some poisoned updates."""
+    refused, accepted = fates.count("rejected"), fates.count("accepted")
+    if refused == len(fates):
+        subject = {1: "it was", 2: "both were"}.get(refused, f"all {refused} were")
+        return f"{subject} refused{_by(slots, rounds)}"
+    if accepted == len(fates):
+        subject = {1: "it became", 2: "both became"}.get(accepted, f"all {accepted} became")
+        return f"{subject} part of the model"
+    left_out = len(fates) - refused - accepted
+    if len(fates) == 1:
+        return "it was left out"
+    counts = {"refused": refused, "accepted": accepted, "left out": left_out}
+    parts = [f"{n} {'was' if n == 1 else 'were'} {what}" for what, n in counts.items() if n]
+    return f"of these updates, {listed(parts)}"
+
+
+def _by(slots: Sequence[int], rounds: "pd.DataFrame") -> str:
+    """How many hospitals refused, where that was the same each time."""
+    match [*{_votes(slot, rounds) for slot in slots}]:
+        case [(refusing, accepting)]:
+            return f" by {refusing} of {refusing + accepting}"
+        case _:
+            return ""
+
+
+def _votes(slot: int, rounds: "pd.DataFrame") -> tuple[int, int] | None:
+    """Verdicts against and for the model of a slot; of hidden updates that comes later."""
+    chosen = rounds[rounds["height"] == slot]
+    if "collected" in set(chosen["type"]):
+        later = rounds[rounds["height"].isin([slot + 1, slot + 2]) & rounds["proposer"].notna()]
+        chosen = later[later["type"].isin(["accepted", "rejected"])]
+    for against, in_favour in zip(chosen["reject_count"], chosen["accept_count"], strict=True):
+        return int(against), int(in_favour)
+    return None
+
+
+def _judged(run: RunResult) -> Iterator[str]:
+    accepted, rejected = run.facts.accepted or 0, run.facts.rejected or 0
+    if accepted + rejected:
+        refused = f"refused {rejected}" if rejected else "refused none"
+        yield f"The coalition accepted {plural(accepted, 'model')} and {refused}"
+
+
+def _named(names: Sequence[str], kind: str) -> str:
+    return listed(names) if len(names) <= NAMES_MAX else plural(len(names), kind)

@@ -1,0 +1,102 @@
+"""Vega-Lite parts that all charts share: axes, colours and symbols."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from math import ceil, floor, log10
+from typing import Any, Final
+
+from tclearn.formatting.parts import Role
+
+from ..chart import ChartAxis, Place
+from ..palette import PALETTE
+
+Spec = dict[str, Any]
+"""A specification, or a part of one."""
+
+LABEL_WIDTH_MAX: Final = 170
+"""The longest label of an axis, in pixels; the rest is cut off."""
+
+HEIGHT_PX: Final = 250
+"""The default height of a chart."""
+
+_CHARACTER_PX: Final = 7
+"""The width of a digit in a label."""
+_MARGIN_PX: Final = 100
+"""The width of a chart's vertical axis."""
+
+SYMBOLS: Final = {
+    "circle": "circle",
+    "cross": "M-.75,-1L0,-.25L.75,-1L1,-.75L.25,0L1,.75L.75,1L0,.25L-.75,1L-1,.75L-.25,0L-1,-.75Z",
+    "diamond": "diamond",
+    "square": "square",
+}
+
+
+def colour_of(role: Role) -> str:
+    """The colour of a role on a light page."""
+    return PALETTE[role][0]
+
+
+def by_name(values: Mapping[str, str]) -> Spec:
+    """Encode the name of a series by fixed values."""
+    scale = {"domain": list(values), "range": list(values.values())}
+    return {"field": "name", "type": "nominal", "scale": scale}
+
+
+def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
+    """The title, the scale and the numbers of an axis."""
+    known = [value for value in values if value is not None]
+    scale: Spec = {"zero": False, "nice": not axis.whole, "padding": 6}
+    shown: Spec = {"labelOverlap": True, "tickCount": 6}
+    if axis.percent:
+        shown["format"] = ".0%"
+    elif axis.whole:
+        shown |= {"format": "d", "tickMinStep": 1, "tickCount": 10}
+    elif axis.log:
+        scale = {"type": "log", "nice": False, "padding": 6}
+        shown |= {"format": ".3~r", "values": _powers(min(known, default=1), max(known, default=1))}
+    if axis.low is not None:
+        scale |= {"domainMin": axis.low, "padding": 0}
+    if axis.high is not None:
+        scale["domainMax"] = axis.high
+    return {"type": "quantitative", "title": axis.title or None, "axis": shown, "scale": scale}
+
+
+def _powers(low: float, high: float) -> list[float]:
+    """Ticks of a logarithmic axis: powers of ten, with intermediate ones if they are few."""
+    first, last = floor(log10(low)), ceil(log10(high))
+    every = 1 + (last - first) // 8
+    powers = [10.0**each for each in range(first, last + 1, every)]
+    if high > 1000 * low:
+        return powers
+    between = (1, 2, 5) if high > 10 * low else (1, 1.5, 2, 3, 4, 5, 6, 8)
+    return sorted(step * power for step in between for power in powers)
+
+
+def names_axis(
+    field: str, names: Sequence[Place], axis: ChartAxis, width_px: int | None = None
+) -> Spec:
+    """An axis of names at the positions 0, 1, …, so that names may repeat.
+
+    A horizontal axis in a chart of `width_px` shows only as many short names as fit side by side.
+    """
+    shown: Spec = {
+        "labelExpr": f"[{', '.join(_literal(str(name)) for name in names)}][datum.value]"
+    }
+    shown |= {"labelOverlap": "greedy", "grid": False, "ticks": False, "domain": False}
+    # Vega measures names narrower than browsers render them.
+    shown["titlePadding"] = 4 + 2 * max((len(str(name)) for name in names), default=0)
+    if all(len(str(name)) <= 4 for name in names):
+        shown["labelAngle"] = 0
+        if width_px is not None and names:
+            label_px = _CHARACTER_PX * (1 + max(len(str(name)) for name in names))
+            step = ceil(len(names) * label_px / max(label_px, width_px - _MARGIN_PX))
+            shown["values"] = list(range(0, len(names), step))
+    places = {"domain": list(range(len(names)))}
+    kind = {"field": field, "type": "ordinal", "scale": places}
+    return {**kind, "title": axis.title or None, "axis": shown}
+
+
+def _literal(name: str) -> str:
+    """A name as a string literal of Vega's expressions, without escapes, which cannot be drawn."""
+    quoted = " ".join(name.split()).replace('"', '" + \'"\' + "')
+    return f'"{quoted}"'

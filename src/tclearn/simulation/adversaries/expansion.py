@@ -1,0 +1,159 @@
+"""Expands a `split` into twins, a permanent partition, and false claims about slices.
+
+Each Byzantine hospital runs twice under one key, once on each side, so that two quorums share no
+honest member. Both instances follow the protocol: the fork shows a bound, not a bug.
+"""
+
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass
+from itertools import permutations
+
+from tclearn.config.faults import Fault, Firewall, Partition, Slices, Split, Twin, twin_of
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.quorums.sets import QuorumSets, is_quorum_slice
+from tclearn.crypto.keys.identity import NodeId
+
+from .splitting import Splitting, convinced, divided_by, minimum_splitting
+
+_TELLS_SLICES = "scp"
+"""The protocol whose statements announce their sender's quorum set."""
+
+
+@dataclass(frozen=True, slots=True)
+class SplitPlan:
+    """The faults that carry out a split."""
+
+    needed: int | None
+    """The number of Byzantine hospitals that a fork needs; None if no number suffices."""
+    liars: tuple[NodeId, ...]
+    """The hospitals that get a twin."""
+    faults: tuple[Fault, ...]
+    """The twins, the false quorum sets and the partition."""
+    reason: str
+    """One sentence: why it forks, or why the bound forbids that."""
+
+    @property
+    def possible(self) -> bool:
+        """Whether theory says that this forks."""
+        return self.needed is not None and len(self.liars) >= self.needed
+
+
+def plan_split(quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool) -> SplitPlan:
+    """Plan the attack with at most `faulty` hospitals, or with as many as it takes.
+
+    With `deletion` they may also lie about their quorum sets, as in SCP.
+
+    Raises:
+        SimulationError: The splitting set cannot be computed.
+    """
+    found = minimum_splitting(quorum_sets, deletion=deletion)
+    if found is None:
+        return SplitPlan(None, (), (), "these quorum sets have no splitting set")
+    return carried_out(found, quorum_sets, faulty, deletion=deletion)
+
+
+def plan_split_by(
+    liars: Collection[NodeId], quorum_sets: QuorumSets, *, deletion: bool
+) -> SplitPlan:
+    """Plan the attack of given liars; if they cannot fork the others, they still try.
+
+    Raises:
+        SimulationError: It takes too long to find out whether they can.
+    """
+    found = divided_by(frozenset(liars), quorum_sets, deletion=deletion)
+    if found is not None:
+        return carried_out(found, quorum_sets, None, deletion=deletion)
+    rest = sorted(set(quorum_sets) - set(liars))
+    if len(rest) < 2:
+        return SplitPlan(
+            None, tuple(liars), (), "fewer than two honest hospitals remain to be split"
+        )
+    vain = Splitting(frozenset(liars), (frozenset(rest[::2]), frozenset(rest[1::2])))
+    faults = carried_out(vain, quorum_sets, None, deletion=False).faults
+    return SplitPlan(
+        None, tuple(liars), faults, "these Byzantine hospitals cannot split the others"
+    )
+
+
+def carried_out(
+    found: Splitting, quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool
+) -> SplitPlan:
+    """Like `plan_split`, for a given splitting set."""
+    needed = sorted(found.liars)
+    liars = tuple(needed[: len(needed) if faulty is None else faulty])
+    honest = needed[len(liars) :]
+    sides = [sorted(side) for side in found.sides]
+    for index, hospital in enumerate(honest):
+        sides[index % 2].append(hospital)
+    groups = (
+        (*sides[0], *liars),
+        (*sides[1], *map(twin_of, liars)),
+    )
+    faults: list[Fault] = [Twin(kind="twin", hospital=liar) for liar in liars]
+    if deletion and not honest:
+        faults += _lies(quorum_sets, found)
+    faults.append(Partition(kind="partition", groups=groups, start="0 s", heal="never"))  # type: ignore[arg-type]  # text, as in a file
+    if honest:
+        reason = (
+            f"a fork needs {len(needed)} Byzantine hospitals, and only {len(liars)} are allowed"
+        )
+    else:
+        reason = f"two quorums intersect only in {', '.join(liars) or 'nobody'}"
+    return SplitPlan(len(needed), liars, tuple(faults), reason)
+
+
+def _walls(partition: Partition, from_round: int) -> Iterator[Firewall]:
+    """The firewalls that stop the messages of some rounds between the groups, both ways."""
+    for senders, receivers in permutations(partition.groups, 2):
+        yield Firewall(
+            kind="firewall",
+            senders=senders,
+            receivers=receivers,
+            from_round=from_round,
+            until_round=partition.until_round,
+            drop=partition.drop,
+        )
+
+
+def _lies(quorum_sets: QuorumSets, found: Splitting) -> list[Slices]:
+    """The false quorum set of each liar whose own is not satisfied on both sides.
+
+    The liar claims to need one hospital of either side, so each of its instances follows the side
+    that it is on. A liar that trusted only itself would decide before any peer heard of it.
+    """
+    liars = found.liars
+    there = [convinced(side, liars, quorum_sets, deletion=True) for side in found.sides]
+    return [
+        Slices(kind="slices", hospital=liar, threshold=2, validators=(liar, *(s[0] for s in there)))
+        for liar in sorted(liars)
+        if not all(is_quorum_slice(quorum_sets[liar], {*side, *liars}) for side in there)
+    ]
+
+
+def expanded(scenario: Scenario) -> Scenario:
+    """Replace a split and partitions of rounds by what they are made of; the rest stays as it is.
+
+    Raises:
+        SimulationError: The splitting set cannot be computed.
+    """
+    faults: list[Fault] = []
+    for fault in scenario.faults:
+        if isinstance(fault, Split):
+            sets = declared_quorum_sets(scenario.protocol, scenario.hospitals)
+            deletion = str(scenario.protocol.name) == _TELLS_SLICES
+            plan = (
+                plan_split(sets, fault.faulty, deletion=deletion)
+                if fault.hospitals is None
+                else plan_split_by(fault.hospitals, sets, deletion=deletion)
+            )
+            faults += plan.faults
+        elif isinstance(fault, Partition) and fault.from_round is not None:
+            faults += _walls(fault, fault.from_round)
+        else:
+            faults.append(fault)
+    if len(faults) == len(scenario.faults) and all(
+        one is other for one, other in zip(faults, scenario.faults, strict=True)
+    ):
+        return scenario
+    return scenario.model_copy(update={"faults": tuple(faults)})

@@ -1,0 +1,144 @@
+"""Applies a hospital's faults between its node and the network.
+
+The node follows the protocol. Its host consults the interposer before a validation result reaches
+the node, before a statement is sent, when quorum sets are announced, and when the hospital
+aggregates updates as the leader. An interposer keeps no state.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+
+from tclearn.config.faults import (
+    Bias,
+    Collude,
+    Delivery,
+    Fault,
+    Frame,
+    Miscount,
+    Poison,
+    Silence,
+    Slices,
+    hospital_of,
+)
+from tclearn.config.faults.equivocation import false_reason
+from tclearn.consensus.messages import Validated
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.consensus.statements import (
+    Statement,
+)
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Interposer:
+    """The deviations of one instance from its node."""
+
+    seed: int
+    """The seed of the run."""
+    far_peers: frozenset[str]
+    """The second half of its peers, sorted by name."""
+    rewriters: tuple[Fault, ...] = ()
+    """The faults that change its statements, in the order of their stages."""
+    silent_from: int | None = None
+    """The first round in which it sends nothing."""
+    slices: Slices | None = None
+    """The false quorum set that it announces."""
+    bias: bool | None = None
+    """The verdict that it gives on every candidate."""
+    allies: frozenset[NodeId] = frozenset()
+    """The hospitals whose candidates it accepts, and that it backs in disputes."""
+    frames: tuple[Frame, ...] = ()
+    miscounts: tuple[Miscount, ...] = ()
+    round_of: Callable[[int], int] = int
+    """The round of a slot; by default each slot is one."""
+
+    def is_silent(self, slot: int) -> bool:
+        """Whether it sends nothing in a slot."""
+        return self.silent_from is not None and self.round_of(slot) >= self.silent_from
+
+    def judge(self, validated: Validated, leader: NodeId) -> Validated:
+        """Return the validation result that the node receives instead of the honest one."""
+        accept = self.bias
+        if accept is None and leader in self.allies:
+            accept = True
+        if accept is None or accept == validated.accept:
+            return validated
+        return replace(validated, accept=accept, reason=false_reason(accept=accept))
+
+    def outgoing(
+        self, receiver: str, statement: Statement, values: Sequence[Digest] = ()
+    ) -> Statement | None:
+        """Return the statement that a receiver gets instead; None for no message."""
+        if self.is_silent(statement.slot):
+            return None
+        if not self.rewriters:
+            return statement
+        far = receiver in self.far_peers
+        delivery = Delivery(statement, receiver, far, tuple(values), self.seed)
+        sent: Statement | None = statement
+        for fault in self.rewriters:
+            if sent is not None and fault.active(self.round_of(sent.slot)):
+                sent = fault.rewrite(sent, delivery)
+        return sent
+
+    def outgoing_to(
+        self, receivers: Sequence[str], statement: Statement, values: Sequence[Digest]
+    ) -> list[Statement | None]:
+        """Return `outgoing` for each receiver, computed once per half where that suffices."""
+        if not all(fault.by_halves for fault in self.rewriters):
+            return [self.outgoing(each, statement, values) for each in receivers]
+        halves = [each in self.far_peers for each in receivers]
+        one_of = dict(zip(halves, receivers, strict=True))
+        sent = {half: self.outgoing(each, statement, values) for half, each in one_of.items()}
+        return [sent[half] for half in halves]
+
+    def claims(self, receiver: str) -> QuorumSet | None:
+        """Return the false quorum set announced to a receiver before the first slot, if any."""
+        return None if self.slices is None else self.slices.claimed(receiver)
+
+    @property
+    def trusts(self) -> QuorumSet | None:
+        """The false quorum set that its own node uses: only one that is announced to all peers."""
+        return None if self.slices is None or self.slices.to else self.claims("")
+
+    def victim(self, slot: int) -> NodeId | None:
+        """Return the hospital that it frames if it leads this slot."""
+        return next((each.victim for each in self.frames if each.active(self.round_of(slot))), None)
+
+    def adds_wrongly(self, slot: int) -> bool:
+        """Whether it signs a false masked sum or decryption share in this slot."""
+        return any(each.active(self.round_of(slot)) for each in self.miscounts)
+
+
+def _bias(own: Sequence[Fault]) -> bool | None:
+    """The verdict that a hospital gives on every candidate; None if it validates honestly."""
+    if any(isinstance(fault, Poison) and fault.accepts for fault in own):
+        return True
+    return next((fault.verdict == "accept" for fault in own if isinstance(fault, Bias)), None)
+
+
+def interposer_of(
+    faults: Sequence[Fault], instance: str, instances: Sequence[str], seed: int
+) -> Interposer | None:
+    """Return the interposer of an instance, if it needs one. A twin has its hospital's faults."""
+    hospital = hospital_of(instance)
+    own = [fault for fault in faults if hospital in fault.subjects]
+    if not own:
+        return None
+    peers = sorted(peer for peer in instances if hospital_of(peer) != hospital)
+    idle = Interposer(seed=seed, far_peers=frozenset(peers[(len(peers) + 1) // 2 :]))
+    # A split may add a second false quorum set; only the first is announced.
+    slices = next((fault for fault in own if isinstance(fault, Slices)), None)
+    rewriters = [f for f in own if f.stage is not None and (f is slices or f.kind != "slices")]
+    interposer = replace(
+        idle,
+        rewriters=tuple(sorted(rewriters, key=lambda fault: fault.stage or 0)),
+        silent_from=min((f.from_round for f in own if isinstance(f, Silence)), default=None),
+        slices=slices,
+        bias=_bias(own),
+        allies=frozenset(ally for f in own if isinstance(f, Collude) for ally in f.hospitals),
+        frames=tuple(fault for fault in own if isinstance(fault, Frame)),
+        miscounts=tuple(fault for fault in own if isinstance(fault, Miscount)),
+    )
+    return None if interposer == idle else interposer

@@ -1,0 +1,185 @@
+"""The interface of the three ways to aggregate updates: `clear`, `masked` and `encrypted`."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Sequence, Set
+from dataclasses import dataclass
+from typing import ClassVar
+
+from tclearn.config.errors import SimulationError
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.candidate import Candidate
+from tclearn.fl.update import Update, delta_to_bytes
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.norm import NormRule, ProofFile, check_committed
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.secure_aggregation.masking import UpdateContext
+
+from ...engine.payload import Cost, Effects, Work
+from ..learning.candidates import model_candidate
+from ..state.slot import Slot
+from ..wire.messages import UpdateMessage
+
+
+@dataclass(frozen=True, slots=True)
+class Contribution:
+    """An update with its signature, proof and protection."""
+
+    update: Update | None
+    """The update; None if it is hidden from this hospital."""
+    entry: UpdateEntry
+    """Its entry for the ledger."""
+    signature: bytes
+    """The author's, over the entry."""
+    proof: bytes = b""
+    """The proof file; empty where nothing is proven."""
+    payload: bytes = b""
+    """The opening of the commitment, masked if updates are; empty without proofs."""
+    pledge: bytes = b""
+    """The file of the author's pledge; empty where updates are not hidden."""
+    payload_signature: bytes = b""
+    """The author's signature over an encrypted payload, for the key-share holders; else empty."""
+
+    def message(self, slot: Slot) -> UpdateMessage:
+        """The message that carries it."""
+        delta = b"" if self.update is None or self.payload else delta_to_bytes(self.update.delta)
+        return UpdateMessage(
+            slot=slot.number,
+            base=slot.state.model.tensors,
+            entry=self.entry,
+            delta=delta,
+            signature=self.signature,
+            proof=self.proof,
+            payload=self.payload,
+            pledge=self.pledge,
+            payload_signature=self.payload_signature,
+        )
+
+
+class Aggregation(ABC):
+    """One hospital's side of the aggregation in one slot.
+
+    An author calls `train` and `contribute`. The leader calls `check` for each update that arrives,
+    then `aggregate`. A subclass can have message handlers and timers of its own.
+    """
+
+    hides: ClassVar[bool]
+    """Whether single updates are hidden from the leader."""
+
+    def __init__(self, slot: Slot) -> None:
+        self._slot = slot
+
+    @abstractmethod
+    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+        """Prove, protect and sign this hospital's update; also return the simulated time."""
+
+    @abstractmethod
+    def check(self, message: UpdateMessage) -> Contribution:
+        """Check the content of an update whose signature and entry were checked.
+
+        Raises:
+            SignatureError: Its ciphertexts are not signed.
+            UpdateError: Its bytes are no update of this model.
+            Violation: It is not proven, or not what its author signed.
+        """
+
+    @abstractmethod
+    def aggregate(self, parts: Sequence[Contribution]) -> Effects:
+        """Propose the result of contributions, sorted by author, or start to compute it."""
+
+    @property
+    def authors(self) -> Set[NodeId]:
+        """The hospitals whose updates the leader waits for."""
+        return self._slot.state.members.nodes.keys() - self._slot.state.excluded
+
+    @property
+    def has_keys(self) -> bool:
+        """Whether this hospital has the keys that it needs to contribute."""
+        return True
+
+    def resume(self) -> Effects:
+        """Continue an aggregation that a crash of the leader interrupted, if there is one."""
+        return ()
+
+    def due(self, key: str) -> Effects:
+        """Act on an expired timer."""
+        return ()
+
+    def train(self, number: int, base: Digest, file: bytes) -> tuple[Update, Cost]:
+        """Train the update of a slot from a model; also return the simulated time.
+
+        After a failed round and in group tests, hidden updates are trained on a random half of the
+        records. Otherwise the difference of two sums would reveal an update that is in only one.
+        """
+        slot = self._slot
+        repeated = not slot.state.is_new and base == slot.state.model.tensors
+        drawn = self.hides and (repeated or bool(slot.state.search.groups))
+        update = slot.learner.train(number, file, drawn=drawn)
+        needed_us = slot.costs.train_us(slot.learner.train_count, slot.scenario.training.epochs)
+        return update, {Work.TRAIN: needed_us}
+
+    # For subclasses
+
+    @property
+    def _place(self) -> UpdateContext:
+        state = self._slot.state
+        return UpdateContext(self._slot.number, state.head, state.model.tensors)
+
+    @property
+    def _rule(self) -> NormRule:
+        rule = self._slot.state.genesis.norm
+        if rule is None:
+            raise SimulationError("expected a coalition that proves norms")
+        return rule
+
+    def _sign(self, entry: UpdateEntry) -> bytes:
+        """Sign this hospital's update, and report it to the observer."""
+        slot, place = self._slot, self._place
+        slot.mine.signature_count += 1
+        origin = slot.learner.origin(place.slot)
+        slot.observer.submitted(slot.config.instance, place.slot, entry, origin)
+        if slot.mine.own_updates is not None and not slot.learner.is_impersonated(place.slot):
+            slot.mine.own_updates.add(entry.update)  # a thief does not write to the hospital's log
+        return slot.signer.sign_update(place.slot, place.parent, place.base, entry)
+
+    def _check_proof(self, message: UpdateMessage, *, committed: bool) -> ProofFile:
+        """Check a norm proof, and accuse its author if it is false.
+
+        With `committed`, the entry must be the digest of the proof's commitment.
+        """
+        slot, rule, entry = self._slot, self._rule, message.entry
+        try:
+            file = slot.verifier.check_proof(
+                rule, entry, message.slot, slot.state.head, message.base, message.proof
+            )
+            if committed:
+                check_committed(rule, entry, file)
+        except Violation as violation:
+            if violation.code == "BAD_PROOF":
+                slot.accuse_of_update(message)
+            raise
+        return file
+
+    def _propose_model(
+        self,
+        model: Candidate,
+        parts: Sequence[Contribution],
+        total: bytes = b"",
+        submitted: tuple[UpdateMessage, ...] = (),
+    ) -> Effects:
+        slot, entries = self._slot, tuple(part.entry for part in parts)
+        base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
+        return slot.propose(
+            model_candidate(model, base, scheme, entries, total, slot.state.genesis.norm),
+            model.file,
+            attestations_of(parts),
+            proofs=tuple(part.proof for part in parts if part.proof),
+            total=total,
+            submitted=submitted,
+        )
+
+
+def attestations_of(parts: Sequence[Contribution]) -> tuple[NodeSeal, ...]:
+    """The signatures of the authors, as a block holds them."""
+    return tuple(NodeSeal(part.entry.author, part.signature) for part in parts)

@@ -1,0 +1,88 @@
+"""Aggregation in plaintext: the leader sees every update, with or without a norm proof."""
+
+from collections.abc import Sequence
+
+from tclearn.fl.admission import UpdateStatus
+from tclearn.fl.model import from_bytes
+from tclearn.fl.update import Update, apply, delta_from_bytes, update_digest
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.norm import check_total
+
+from ...engine.payload import NO_COST, Cost, Effects, Work
+from ..learning.norms import sum_of_payloads
+from ..learning.triggers import obeys
+from ..wire.messages import UpdateMessage
+from .base import Aggregation, Contribution
+
+
+class ClearAggregation(Aggregation):
+    """Averages the updates, or filters them and applies the scenario's aggregation rule."""
+
+    hides = False
+
+    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+        """Sign the update, with a norm proof if the scenario asks for one."""
+        slot = self._slot
+        made = slot.learner.prove(update.sample_count, self._place, None)
+        if made is None:
+            entry = slot.learner.entry(update)
+            return Contribution(update, entry, self._sign(entry)), NO_COST
+        own = Contribution(update, made.entry, self._sign(made.entry), made.file, made.payload)
+        return own, {Work.PROVE: slot.costs.prove_us(update.delta.numel())}
+
+    def check(self, message: UpdateMessage) -> Contribution:
+        """Check that the update matches the signed digest or the proven commitment."""
+        learner, entry = self._slot.learner, message.entry
+        if learner.norm is None:
+            delta = delta_from_bytes(learner.model, message.delta)
+        else:
+            file = self._check_proof(message, committed=True)
+            values = check_total(self._rule, [file.commitment], message.payload)
+            delta = learner.norm.update_of(values)
+        update = Update(entry.author, delta, entry.sample_count)
+        if learner.norm is None and (found := update_digest(update)) != entry.update:
+            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", found.hex())
+        return Contribution(update, entry, message.signature, message.proof, message.payload)
+
+    def aggregate(self, parts: Sequence[Contribution]) -> Effects:
+        """Propose the aggregate. A framing leader pairs a bad model with its victim's update."""
+        slot, learner, interposer = self._slot, self._slot.learner, self._slot.config.interposer
+        victim = None if interposer is None else interposer.victim(slot.number)
+        framed = [part for part in parts if part.entry.author == victim]
+        parts = framed or [part for part in parts if not self._plants_backdoor(part)]
+        if not parts:
+            return ()
+        if learner.combines and not framed:
+            return self._admit(parts)
+        total = b""
+        if learner.norm is not None:
+            total = sum_of_payloads(self._rule, [part.payload for part in parts])
+        model = learner.combine(slot.model, _updates(parts), total)
+        return self._propose_model(learner.spoiled(model) if framed else model, parts, total)
+
+    def _plants_backdoor(self, part: Contribution) -> bool:
+        """Whether an update alone would bring a recalled backdoor back. Attackers do not check."""
+        slot, plan = self._slot, self._slot.learner.plan
+        if not slot.state.triggers or part.update is None or slot.learner.attacks(slot.number):
+            return False
+        weights = apply(plan.model, from_bytes(plan.model, slot.model), part.update.delta)
+        found = obeys(plan, weights, slot.state.triggers)
+        if found:
+            reason = "the update brings a recalled backdoor back"
+            slot.mine.note("refuse", **{"from": part.entry.author, "reason": reason})
+        return found
+
+    def _admit(self, parts: Sequence[Contribution]) -> Effects:
+        """Propose the aggregate of the admitted updates, if any, and attach all for checking."""
+        slot = self._slot
+        model, statuses = slot.learner.admitted(slot.model, _updates(parts))
+        if model is None:
+            return ()
+        pairs = zip(parts, statuses, strict=True)
+        admitted = [part for part, status in pairs if status is UpdateStatus.ADMITTED]
+        shown = tuple(part.message(slot) for part in parts)
+        return self._propose_model(model, admitted, submitted=shown)
+
+
+def _updates(parts: Sequence[Contribution]) -> Sequence[Update]:
+    return [part.update for part in parts if part.update is not None]

@@ -1,0 +1,65 @@
+"""The answers of colluders who cover for each other in a dispute about masks.
+
+Colluders answer in the order of their names. Each repeats the claims of its predecessors about
+their shared masks. For its mask with the next colluder, it claims the value that makes its own
+vectors look proven; that value is true if it did not cheat. The last colluder has no partner to
+back it.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.masking import claim_needed
+from tclearn.ledger.evidence.opening import (
+    author_functional,
+    masked_payload,
+    masked_response,
+    shown_by,
+    values_bytes,
+)
+from tclearn.ledger.format.collection import Answer, decode_pledge
+from tclearn.ledger.format.norm import NormRule
+from tclearn.ledger.secure_aggregation.keys import EpochKeys
+from tclearn.ledger.secure_aggregation.masking import MaskedContribution
+
+
+def colluding(
+    truth: Answer,
+    said: Mapping[NodeId, Answer],
+    allies: Sequence[NodeId],
+    own: MaskedContribution,
+    keys: EpochKeys,
+    rule: NormRule,
+) -> Answer:
+    """A colluder's answer in a dispute.
+
+    `truth` is its honest answer, `said` has the answers of the colluders before it, `allies` are
+    the other colluders in the sum, sorted, and `own` is its submitted update.
+    """
+    answer = truth
+    for ally, theirs in said.items():
+        answer = claiming(answer, "others", ally, dict(theirs.own)[truth.node])
+    later = next((each for each in allies if each > truth.node), None)
+    if later is None:
+        return answer
+    return claiming(answer, "own", later, clearing(own, keys, answer, later, rule))
+
+
+def claiming(answer: Answer, side: str, about: NodeId, value: bytes) -> Answer:
+    """An answer with another claim, if it has one of that mask."""
+    claims = tuple((node, value if node == about else old) for node, old in getattr(answer, side))
+    return replace(answer, own=claims) if side == "own" else replace(answer, others=claims)
+
+
+def clearing(
+    own: MaskedContribution, keys: EpochKeys, answer: Answer, about: NodeId, rule: NormRule
+) -> bytes:
+    """The claim about a pairwise mask that makes a member's own equation hold."""
+    pledge = decode_pledge(own.pledge)
+    function = author_functional(rule, answer.collection, own.entry, own.proof)
+    payload = masked_payload(rule, own.payload, pledge.payload)
+    response = masked_response(rule, own.response, own.proof)
+    seed = keys.own_seed(own.slot)
+    shown = shown_by(rule, payload, response, seed, own.proof, answer, function)
+    return values_bytes(claim_needed(shown, about))

@@ -1,0 +1,222 @@
+"""Aggregation under a joint key: the leader asks key-share holders to decrypt the sum."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from tclearn.config.errors import SimulationError
+from tclearn.crypto.digest import sha256
+from tclearn.fl.update import Update
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.storage.sign_state import ConflictError
+
+from ...engine.payload import NO_COST, Cost, Effects, Post, Refused, Wait, Work
+from ..state.slot import Slot
+from ..wire.handlers import handles
+from ..wire.joint_key import ciphertexts_of, read_encrypted
+from ..wire.messages import UpdateMessage
+from ..wire.sum_messages import PartialMessage, SumRequest, SumTerm
+from .base import Aggregation, Contribution
+from .decryption import SumOpening, added_up, check_may_open, partial_of
+from .kept_sum import forget_sum, read_sum, write_sum
+
+UNOPENED: Final = "unopened"
+"""The prefix of the keys of timers that wait for decryption shares."""
+
+
+class EncryptedAggregation(Aggregation):
+    """Requests the decryption of sums, and answers the requests of other leaders."""
+
+    hides = True
+
+    def __init__(self, slot: Slot) -> None:
+        super().__init__(slot)
+        if slot.mine.opened_sums is None:
+            raise SimulationError("expected a hospital that opens encrypted sums")
+        self._opened = slot.mine.opened_sums
+        self._keys = slot.mine.shared.coalition.sum_keys[slot.node]
+        self._unreliable = slot.mine.memory.unreliable_holders
+        self._sum: SumOpening | None = None
+        self._requests: list[SumRequest] = []
+
+    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+        """Prove and encrypt the update; sign its entry and its ciphertexts."""
+        slot, place = self._slot, self._place
+        made = slot.learner.prove(update.sample_count, place, self._keys)
+        if made is None:
+            raise SimulationError("expected encrypted updates to be proven")
+        own = Contribution(
+            update=None,
+            entry=made.entry,
+            signature=self._sign(made.entry),
+            proof=made.file,
+            payload=made.payload,
+            payload_signature=slot.signer.sign_payload(
+                place.slot, place.base, made.entry, made.payload
+            ),
+        )
+        return own, {
+            Work.PROVE: slot.costs.prove_us(update.delta.numel()),
+            Work.ENCRYPT: slot.costs.encrypt_us(ciphertexts_of(self._rule)),
+        }
+
+    def check(self, message: UpdateMessage) -> Contribution:
+        """Check the proof, and that the ciphertexts are readable and signed."""
+        slot, entry, payload = self._slot, message.entry, message.payload
+        self._check_proof(message, committed=True)
+        read_encrypted(self._rule, entry.author, payload)
+        term = SumTerm(entry.author, entry.update, payload, message.payload_signature)
+        slot.verifier.check_payload(
+            slot.number, message.base, term, sha256(payload), slot.state.members
+        )
+        return Contribution(
+            None, entry, message.signature, message.proof, payload, payload_signature=term.signature
+        )
+
+    def aggregate(self, parts: Sequence[Contribution]) -> Effects:
+        """Ask key-share holders to decrypt the sum; with too few of them there is no candidate.
+
+        A leader that has received an invalid proof proposes that evidence instead. No other
+        hospital has seen it, and the author would submit ciphertexts until this one leads again.
+        """
+        evidence = self._slot.mine.evidence.next_motion(self._slot.state)
+        if evidence is not None:
+            return self._slot.propose(*evidence)
+        self._sum = SumOpening(self._rule, self._slot.number, self._keys, parts)
+        self._requests = []
+        return self._ask_others(self._sum)
+
+    def resume(self) -> Effects:
+        """Ask again for the sum that this hospital asked for before a crash, if it did."""
+        asked = self._opened.asked
+        if asked is None or asked[0] != self._slot.number:
+            return ()
+        parts, tried = read_sum(asked[1], self._slot.mine.replica.blobs)
+        self._sum = found = SumOpening(self._rule, self._slot.number, self._keys, parts, tried)
+        self._requests = [self._request(found, number) for number in range(len(tried))]
+        return self._ask(found)
+
+    def due(self, key: str) -> Effects:
+        """After the wait for the last holders, ask others, or the same ones again."""
+        found = self._sum
+        if found is None or key != f"{UNOPENED}/{len(found.tried)}" or not found.missing:
+            return ()
+        self._unreliable.update(found.missing)
+        return self._ask_others(found) or self._post(found)
+
+    @handles(SumRequest)
+    def _answer(self, _: str, request: SumRequest) -> Effects:
+        """Send the leader this hospital's decryption share."""
+        slot, interposer = self._slot, self._slot.config.interposer
+        if request.author != slot.leader:
+            raise Violation("BAD_PAYLOAD", f"an encrypted sum of {slot.leader}", request.author)
+        lies = interposer is not None and interposer.adds_wrongly(slot.number)
+        part = self._part(request, lies=lies)
+        return (Post(slot.config.instances_of(slot.leader), part, self._effort(request)),)
+
+    def _effort(self, request: SumRequest) -> Cost:
+        """The time for adding encrypted updates and computing a decryption share."""
+        costs, count = self._slot.costs, ciphertexts_of(self._rule)
+        needed_us = costs.decrypt_us(count) + costs.add_us(count * len(request.terms))
+        return {Work.DECRYPT: needed_us, Work.SIGN: costs.sign_us}
+
+    def _ask_others(self, found: SumOpening) -> Effects:
+        """Ask the next holders, if there are any; the request is written to disk first."""
+        if not found.ask_others(self._unreliable):
+            return ()
+        state, blobs = self._opened, self._slot.mine.replica.blobs
+        if state.asked is not None and state.asked[0] != found.slot:
+            forget_sum(state.asked[1], blobs)
+        state.ask(found.slot, write_sum(found.parts, found.tried, blobs))
+        self._requests.append(self._request(found, len(found.tried) - 1))
+        return self._ask(found)
+
+    def _request(self, found: SumOpening, attempt: int) -> SumRequest:
+        """The signed request of an attempt."""
+        who = found.tried[attempt]
+        asked = SumRequest(found.slot, self._slot.node, attempt, who, found.terms, b"")
+        return replace(asked, signature=self._slot.signer.sign_request(asked, found.sum.name))
+
+    def _ask(self, found: SumOpening) -> Effects:
+        """Ask the holders of the last attempt; this hospital adds its own share at once."""
+        request = self._requests[-1]
+        taken: Effects = ()
+        cost = NO_COST
+        if self._slot.node in request.responders:
+            try:
+                part = self._part(request)
+            except Violation as error:  # no other honest holder would open it either
+                self._sum = None
+                return (Refused(self._slot.node, str(error)),)
+            taken, cost = self._take(part.author, part), self._effort(request)
+        return (*self._post(found, cost), *taken)
+
+    def _post(self, found: SumOpening, cost: Cost = NO_COST) -> Effects:
+        """Ask the holders whose share is missing; a recovered one sends the same share again."""
+        missing, request = found.missing, self._requests[-1]
+        if not missing:
+            return ()
+        asked = self._slot.config.instances_of(*missing)
+        patience_us = self._slot.timeout_us // 4
+        key = f"{UNOPENED}/{len(found.tried)}"
+        return Post(asked, request, cost), Wait(patience_us, key, found.slot)
+
+    @handles(PartialMessage)
+    def _take(self, _: str, part: PartialMessage) -> Effects:
+        """Add a share; propose the result, or ask others if it does not open the commitments.
+
+        Raises:
+            SignatureError: It is not signed by its author.
+            Violation: It is none.
+        """
+        found = self._sum
+        if found is None or part.attempt >= len(self._requests):
+            return ()
+        state, request = self._slot.state, self._requests[part.attempt]
+        self._slot.verifier.check_part(part, request, found.sum.name, state.members)
+        try:
+            total = found.take(part.attempt, part.author, part.partial)
+        except Violation as error:
+            if error.code != "BAD_TOTAL":
+                raise
+            again = self._ask_others(found)
+            if not again:
+                self._suspect(found)
+            return (Refused(self._slot.node, str(error)), *again)
+        if total is None:
+            return ()
+        self._sum = None
+        self._suspect(found)
+        made = self._slot.learner.opened(self._slot.model, total, len(found.parts))
+        return self._propose_model(made, found.parts, total)
+
+    def _suspect(self, found: SumOpening) -> None:
+        """Ask suspected holders last from now on, and report them to the observer."""
+        self._unreliable.update(found.spoilers)
+        if found.spoilers and not found.may_be_false:
+            self._slot.observer.suspected(self._slot.config.instance, found.spoilers)
+
+    def _part(self, request: SumRequest, *, lies: bool = False) -> PartialMessage:
+        """This hospital's decryption share of a sum that it has computed itself.
+
+        The sum is written to disk first, so that the hospital never decrypts another one in the
+        slot.
+
+        Raises:
+            SignatureError: Somebody did not sign what stands there under its name.
+            Violation: It does not open this sum.
+        """
+        state, found = self._slot.state, added_up(self._rule, request.terms)
+        self._slot.verifier.check_request(request, found.name, found.payloads, state)
+        check_may_open(request, state, self._keys)
+        partial = partial_of(self._rule, request, found, self._keys)
+        if lies:
+            partial = bytes(len(partial))
+        try:
+            self._opened.open(request.slot, found.name)
+        except ConflictError:
+            raise Violation("BAD_PAYLOAD", "one sum to open in a slot", "another") from None
+        signature = self._slot.signer.sign_part(request, found.name, partial)
+        if signature is None:
+            raise Violation("BAD_PAYLOAD", "the holders that were named before", "others")
+        return PartialMessage(request.slot, self._slot.node, request.attempt, partial, signature)

@@ -1,0 +1,126 @@
+"""The key exchange of an epoch: hospitals exchange cards, and the leader proposes them.
+
+Source: docs/secure-aggregation.md, epochs.
+"""
+
+from collections.abc import Sequence
+from typing import Final
+
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.crypto.errors import ChannelError, SignatureError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.epochs import slots_of
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.epoch import EpochCandidate, pair_count
+from tclearn.ledger.secure_aggregation.key_exchange import KeyExchange, KeyMessage
+from tclearn.ledger.state import ChainState
+
+from ...engine.payload import Effect, Effects, Post, Refused, Wait
+from ..state.incarnation import Incarnation
+from ..state.slot import Slot
+from ..wire.handlers import handles
+
+CARDS: Final = "cards"
+"""The key of the repeating timer that waits for cards."""
+_TRIES: Final = 8
+"""The number of times that a hospital sends its card in one slot."""
+
+
+class EpochExchange:
+    """One hospital's part in making the keys of one epoch."""
+
+    def __init__(self, slot: Slot) -> None:
+        """Start with this hospital's card. Authors that blocked the last sum are not awaited."""
+        state, kept = slot.state, slot.mine.kept_keys
+        if state.genesis.epochs is None or kept is None:
+            raise Violation("BAD_EPOCH", "a coalition whose members make keys", "another")
+        self._slot, self._kept = slot, kept
+        members = candidates_for_keys(state)
+        self._awaited = members - {slot.node} - slot.mine.memory.silent
+        place = (state.chain_id, slot.number, slots_of(state.genesis.epochs, state.members))
+        self._exchange = KeyExchange(slot.node, *place, members, kept.secret)
+        self._shown = (False, False)
+        self._tries = 0
+
+    def begin(self) -> Effects:
+        """Send the public key to which the others encrypt their parts."""
+        return (*self._show(), self._patience())
+
+    @handles(KeyMessage)
+    def _receive(self, _: str, message: KeyMessage) -> Effects:
+        """Process another member's card, and send the own one again if it has grown."""
+        card, members = message.card, self._slot.state.members
+        try:
+            self._slot.verifier.check_card(card, message.signature, members)
+            self._exchange.take(card)
+        except (ChannelError, SignatureError, Violation) as error:
+            return (Refused(card.node, str(error)),)
+        ready = (self._exchange.knows(self._awaited), self._exchange.holds(self._awaited))
+        effects: list[Effect] = []
+        if ready != self._shown:
+            self._shown = ready
+            effects += self._show()
+        return (*effects, *self._propose(patient=True))
+
+    def due(self, key: str) -> Effects:
+        """Resend the card; after half of the tries, the leader proposes with those present."""
+        if key != CARDS:
+            return ()
+        self._tries += 1
+        if self._slot.proposed or self._tries >= _TRIES:
+            return ()
+        found = self._propose(patient=self._tries < _TRIES // 2)
+        return found or (*self._show(), self._patience())
+
+    def _patience(self) -> Wait:
+        delay_us = self._slot.timeout_us // _TRIES
+        return Wait(delay_us, CARDS, self._slot.number)
+
+    def _show(self) -> Effects:
+        """Send the card, after writing the secrets that it confirms to disk."""
+        card = self._exchange.card()
+        if card.held:
+            self._kept.keep(self._exchange.received)
+        signature = self._slot.signer.sign_card(card)
+        return (
+            Post(self._slot.config.peers, KeyMessage(card, signature), self._slot.mine.signing),
+        )
+
+    def _propose(self, *, patient: bool) -> Effects:
+        """As the leader, propose the members whose cards agree with each other."""
+        state = self._slot.state
+        if not self._slot.leads or self._slot.proposed:
+            return ()
+        members = self._awaited | {self._slot.node}
+        pairs = [pair for pair in self._exchange.agreeing() if members.issuperset(pair)]
+        if len(pairs) < pair_count(len(members)):
+            if patient:
+                return ()
+            members = _most_agreeing(self._slot.node, pairs)
+        if not greatest_quorum(members, state.members.quorum_sets):
+            return ()
+        number = 1 if state.epoch is None else state.epoch.said.number + 1
+        return self._slot.propose(self._exchange.candidate(number, members))
+
+
+def _most_agreeing(node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]]) -> frozenset[NodeId]:
+    """The largest set of members with pairwise agreeing cards that contains a given one."""
+    import networkx as nx  # heavy, and only asked for where somebody is silent or lies
+
+    graph = nx.Graph(pairs)
+    graph.add_node(node)
+    found, _ = nx.max_weight_clique(graph.subgraph([node, *graph[node]]), weight=None)
+    return frozenset(found)
+
+
+def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
+    """The members that may have the keys of the next epoch."""
+    return frozenset(state.members.nodes) - state.convicted
+
+
+def holds(mine: Incarnation, candidate: EpochCandidate) -> bool:
+    """Whether a leader's claim about new keys matches this hospital's own keys."""
+    kept = mine.kept_keys
+    return kept is not None and (
+        mine.node not in candidate.members or kept.agreed(candidate) is not None
+    )

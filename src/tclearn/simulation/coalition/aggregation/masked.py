@@ -1,0 +1,95 @@
+"""Aggregation under masks. One slot decides whose updates count; `unmasking` follows in the next.
+
+Source: docs/secure-aggregation.md.
+"""
+
+from collections.abc import Sequence, Set
+from dataclasses import replace
+
+from tclearn.config.errors import SimulationError
+from tclearn.crypto.digest import sha256
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.update import Update
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.norm import check_direction, direction_digest
+from tclearn.ledger.secure_aggregation.masking import (
+    MaskedContribution,
+    UpdateContext,
+    check_hidden,
+    collected,
+)
+from tclearn.ledger.state import epoch_of, roster_of
+
+from ...engine.payload import Cost, Effects, Work
+from ..wire.messages import UpdateMessage
+from .base import Aggregation, Contribution, attestations_of
+
+
+class MaskedAggregation(Aggregation):
+    """Masks this hospital's update, and collects those of the others when it leads."""
+
+    hides = True
+
+    @property
+    def authors(self) -> Set[NodeId]:
+        """The hospitals that have the keys of the epoch, and that the search admits."""
+        state = self._slot.state
+        return set(filter(state.search.admits, roster_of(state).nodes))
+
+    @property
+    def has_keys(self) -> bool:
+        """False if this hospital was absent when the keys were made."""
+        return self._slot.mine.masks is not None
+
+    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+        """Mask, prove and sign the update, and remember it for a dispute."""
+        hidden, cost = self._hide(update, self._place)
+        self._slot.mine.memory.hidden = hidden
+        files = (hidden.proof, hidden.payload, hidden.pledge)
+        return Contribution(None, hidden.entry, self._sign(hidden.entry), *files), cost
+
+    def hide_again(self, place: UpdateContext) -> tuple[MaskedContribution, Cost]:
+        """Recompute a masked update after a crash: all of its inputs are on the disk."""
+        update, training = self.train(place.slot, place.base, self._slot.model)
+        self._slot.learner.origin(place.slot)  # the observer has it already
+        hidden, hiding = self._hide(update, place)
+        return hidden, {**training, **hiding}
+
+    def _hide(self, update: Update, place: UpdateContext) -> tuple[MaskedContribution, Cost]:
+        slot, keys, length = self._slot, self._slot.mine.masks, update.delta.numel()
+        if keys is None:
+            raise SimulationError(f"expected {slot.node} to have the keys of the epoch")
+        hidden = slot.learner.hide(epoch_of(slot.state).threshold, update.sample_count, place, keys)
+        return hidden, {
+            Work.PROVE: slot.costs.prove_us(length),
+            Work.MASK: slot.costs.mask_us(length, len(slot.state.members.nodes)),
+        }
+
+    def check(self, message: UpdateMessage) -> Contribution:
+        """Check the proof, and that the masked update matches its author's pledge."""
+        if not self._slot.state.search.admits(message.entry.author):
+            raise Violation("BAD_AUTHOR", "an author that the search admits", message.entry.author)
+        file = self._check_proof(message, committed=False)
+        check_direction(message.entry, file, direction_digest(self._slot.learner.direction))
+        check_hidden(self._rule, message.entry, message.pledge, message.payload, self._slot.state)
+        files = (message.proof, message.payload, message.pledge)
+        return Contribution(None, message.entry, message.signature, *files)
+
+    def aggregate(self, parts: Sequence[Contribution]) -> Effects:
+        """Propose the collection with its masked sum, unless too few updates arrived."""
+        slot, interposer = self._slot, self._slot.config.interposer
+        if len(parts) < slot.state.search.authors_min(epoch_of(slot.state).threshold):
+            return ()
+        entries = tuple(part.entry for part in parts)
+        payloads, direction = [part.payload for part in parts], slot.learner.direction
+        candidate, masked = collected(entries, payloads, slot.state, direction_digest(direction))
+        if interposer is not None and interposer.adds_wrongly(slot.number):
+            masked = bytes([masked[0] ^ 1]) + masked[1:]
+            candidate = replace(candidate, masked=sha256(masked))
+        return slot.propose(
+            candidate,
+            attestations=attestations_of(parts),
+            proofs=tuple(part.proof for part in parts),
+            total=masked,
+            pledges=tuple(part.pledge for part in parts),
+        )

@@ -1,0 +1,188 @@
+"""Recovers a masked sum in the slots after its collection, with a dispute if that fails."""
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Final
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.errors import MaskingError, ProofError
+from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.evidence.files import Opening, evidence_subject
+from tclearn.ledger.secure_aggregation.masking import UpdateContext
+from tclearn.ledger.secure_aggregation.messages import AnswerMessage, DisputeVectors, SeedMessage
+from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
+from tclearn.ledger.secure_aggregation.unmasking_state import CollectedSum
+
+from ...engine.payload import NO_COST, Cost, Effect, Effects, Post, Refused, Wait
+from ..learning.candidates import model_candidate
+from ..state.memory import UnmaskingProgress
+from ..state.slot import Slot
+from ..wire.handlers import handles
+from .colluding_answers import colluding
+from .masked import MaskedAggregation
+
+SILENT: Final = "silent"
+"""The key of the timer that waits for silent authors."""
+
+
+class Unmasking:
+    """Unmasks one collection together with the other hospitals."""
+
+    def __init__(self, slot: Slot) -> None:
+        """Read the files of the pending collection, and continue from the slot before.
+
+        Raises:
+            BlobError: A file is missing.
+        """
+        state, replica, memory = slot.state, slot.mine.replica, slot.mine.memory
+        collection, block, files = state.collection, replica.collection, replica.collection_files()
+        if collection is None or block is None or files is None:
+            raise Violation("BAD_COLLECTION", "a collection to open", "none")
+        if state.genesis.norm is None or state.epoch is None:
+            raise Violation("BAD_COLLECTION", "a coalition that hides updates", "another")
+        if memory.unmasking is None or memory.unmasking.opening.summed.collection != collection:
+            summed = CollectedSum(block, collection, files, state.genesis.norm, state.epoch)
+            memory.unmasking = UnmaskingProgress(CollectionOpening(summed, slot.mine.masks))
+        self._slot, self._collection = slot, collection
+        self._progress, self._opening = memory.unmasking, memory.unmasking.opening
+        counted = collection.candidate.updates  # of two twins, only one counts
+        self._hidden = memory.hidden if memory.hidden and memory.hidden.entry in counted else None
+        self._steps: set[str] = set()
+        self._until_us = 0
+        self._told: set[Digest] = set()
+        allies = () if slot.config.interposer is None else slot.config.interposer.allies
+        self._allies = sorted(set(self._opening.summed.authors).intersection(allies) - {slot.node})
+        self._backed = frozenset(each for each in self._allies if each < slot.node)
+
+    def begin(self) -> Effects:
+        """Send this hospital's seeds."""
+        return (*self._show(self._opening.seeds()), self._wait(), *self._go_on())
+
+    def due(self, key: str) -> Effects:
+        """Reveal the shares for silent authors; if these do not suffice, name the authors."""
+        if key != SILENT or self._slot.now() < self._until_us or self._opening.total is not None:
+            return ()
+        if not self._opening.failed and self._first("help"):
+            return (*self._show(self._opening.shares()), self._wait(), *self._go_on())
+        late = sorted(self._progress.owing - self._progress.late, key=natural)
+        self._progress.late |= self._progress.owing
+        named = [self._unopened(each, f"{each} is silent") for each in late]
+        return (*named, *self._show(self._opening.shares()), *self._go_on())
+
+    @handles(SeedMessage, AnswerMessage)
+    def _receive(self, _: str, message: SeedMessage | AnswerMessage) -> Effects:
+        """Process another hospital's seeds or answer; continue with the model or a dispute."""
+        effects: list[Effect] = []
+        try:
+            if isinstance(message, SeedMessage):
+                self._opening.take(message)
+            else:
+                members = self._slot.state.members
+                self._slot.verifier.check_answer(message.answer, message.signature, members)
+                self._opening.dispute.hear(message)
+        except (MaskingError, ProofError, Violation) as error:
+            effects.append(Refused(message.author, str(error)))
+        return (*effects, *self._go_on())
+
+    def _go_on(self) -> Effects:
+        return (*self._dispute(), *self._propose())
+
+    def _propose(self) -> Effects:
+        """As the leader, propose the recovered model, or evidence against a cheating author."""
+        slot, total, updates = self._slot, self._opening.total, self._collection.candidate.updates
+        if not slot.leads or slot.proposed:
+            return ()
+        if total is None:
+            motion = slot.mine.evidence.next_motion(slot.state) if self._told else None
+            return () if motion is None else slot.propose(*motion)
+        model = slot.learner.opened(slot.model, total, len(updates))
+        base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
+        candidate = model_candidate(model, base, scheme, updates, total, slot.state.genesis.norm)
+        candidate = replace(candidate, collection=self._collection.value)
+        return slot.propose(candidate, model.file, total=total)
+
+    # Disputes
+
+    def _dispute(self) -> Effects:
+        """After a failed recovery, send the steps of the dispute that identifies the cheat."""
+        opening, effects = self._opening, list[Effect]()
+        unheard = self._backed & opening.dispute.unanswered  # a colluder answers after these
+        if opening.failed and unheard <= self._progress.late and self._first("answer"):
+            effects += (*self._answer(), self._wait())
+        # Who waits for an answer in vain shows its update later, and others wait for that.
+        if (
+            opening.failed
+            and opening.dispute.unanswered <= self._progress.late
+            and self._first("show")
+        ):
+            effects += (*self._show_vectors(), self._wait(2))
+        found = None if "end" in self._steps else opening.judge()
+        if found is not None and self._first("judge"):
+            effects += (*self._show(opening.due_seeds()), self._wait())
+            found = opening.judge()
+        self._keep(opening.evidence(found))
+        if found is not None and not opening.closed and self._first("end") and not found.anybody:
+            proposer = opening.summed.collection.proposer
+            effects.append(self._unopened(proposer, "an unidentified hospital cheated"))
+        return effects
+
+    def _first(self, step: str) -> bool:
+        """Whether this step is taken for the first time."""
+        if step in self._steps:
+            return False
+        self._steps.add(step)
+        return True
+
+    def _unopened(self, node: NodeId, why: str) -> Effect:
+        """Report a failed recovery to the trace and the observer."""
+        slot = self._opening.summed.slot
+        self._slot.observer.unopened(self._slot.node, slot, why)
+        return Refused(node, f"the sum of slot {slot} does not open: {why}")
+
+    def _wait(self, times: int = 1) -> Effect:
+        """Wait for the messages that are due from the others."""
+        patience_us = times * self._slot.timeout_us // 4
+        self._until_us = self._slot.now() + patience_us
+        return Wait(patience_us, SILENT, self._slot.number)
+
+    def _answer(self) -> Effects:
+        """Sign this hospital's claims about its masks."""
+        if self._slot.node not in self._opening.summed.authors:
+            return ()
+        dispute = self._opening.dispute
+        answer, rule, keys = dispute.answer(), self._opening.summed.norm, self._slot.mine.masks
+        if self._allies and self._hidden is not None and keys is not None:
+            said = dispute.said_by(self._backed)
+            answer = colluding(answer, said, self._allies, self._hidden, keys, rule)
+        signature = self._slot.signer.sign_answer(self._slot.number, answer)
+        message = AnswerMessage(self._slot.number, answer, signature)
+        dispute.hear(message)
+        return (Post(self._slot.config.peers, message, self._slot.mine.signing),)
+
+    def _show_vectors(self) -> Effects:
+        """Publish this hospital's masked update; nothing if it cannot be recomputed."""
+        if self._slot.node not in self._opening.summed.authors:
+            return ()
+        hidden, cost, collection = self._hidden, NO_COST, self._collection
+        if hidden is None and self._slot.mine.masks is not None:
+            place = UpdateContext(collection.slot, collection.parent, collection.candidate.base)
+            hidden, cost = MaskedAggregation(self._slot).hide_again(place)
+        if hidden is None or hidden.entry not in collection.candidate.updates:
+            return ()
+        vectors = DisputeVectors(hidden.payload, hidden.response)
+        return self._show(SeedMessage(self._slot.number, self._slot.node, vectors=vectors), cost)
+
+    def _keep(self, found: Iterable[Opening]) -> None:
+        """Keep new evidence, each piece once."""
+        for evidence in found:
+            subject = evidence_subject(evidence)
+            if subject not in self._told:
+                self._told.add(subject)
+                self._slot.mine.evidence.keep(evidence, self._slot.state)
+
+    def _show(self, message: SeedMessage | None, cost: Cost = NO_COST) -> Effects:
+        if message is None:
+            return ()
+        self._opening.take(message)
+        return (Post(self._slot.config.peers, replace(message, slot=self._slot.number), cost),)

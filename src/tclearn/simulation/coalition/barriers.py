@@ -1,0 +1,68 @@
+"""Barriers: the points from which a killed run resumes with the same result.
+
+At a fixed interval of blocks, all hospitals stop once they hold the same chain. They discard their
+memory and restart over a freshly seeded network. Everything after a barrier thus depends only on
+files and a time, whether or not the program was killed.
+"""
+
+from collections.abc import Sequence, Set
+from dataclasses import replace
+from itertools import islice
+
+from tclearn.config.rng import stream_seed
+from tclearn.consensus.statements import Verdict
+from tclearn.ledger import chain
+from tclearn.ledger.format.block import core_hash
+from tclearn.ledger.seal_verification import authority, sealed_statements
+
+from ..engine.host import Host
+from ..engine.network import Links
+from ..engine.resume_point import Barrier
+from .hospital.hospital import Hospital
+from .learning.round_numbers import RoundNumbers
+from .monitor.checker import InvariantChecker
+from .monitor.recorder import Recorder
+from .state.shared import RunSegment
+
+Hosts = Sequence[tuple[Host, Hospital]]
+
+
+def is_over(segment: RunSegment, hosts: Hosts, awaited: Set[str]) -> bool:
+    """Whether all awaited instances have reached the barrier, and the ledger has not ended."""
+    states = [member.replica.state for host, member in hosts if host.instance in awaited]
+    return bool(states) and all(each.height == segment.until and not each.ended for each in states)
+
+
+def links_after(links: Links, barrier: Barrier | None) -> Links:
+    """The network after a barrier: the same links, with new random streams."""
+    if barrier is None:
+        return links
+    return replace(links, seed=stream_seed(links.seed, "barrier", barrier.height))
+
+
+def judge_again(
+    hosts: Hosts, checker: InvariantChecker, recorder: Recorder, rounds: RoundNumbers
+) -> None:
+    """Pass the ledgers of a resumed run to its monitors, block by block.
+
+    Events that no ledger holds are lost: unrecorded violations, unused updates, and traffic.
+    """
+    replicas = [(host.instance, member.node, member.replica.blocks()) for host, member in hosts]
+    states = {}
+    for instance, _, blocks in replicas:
+        genesis = next(iter(blocks))
+        states[instance] = chain.start(genesis, core_hash(genesis.core))
+    highest = max(member.replica.state.height for _, member in hosts)
+    for _ in range(highest):
+        read = [(*each[:2], block) for each in replicas for block in islice(each[2], 1)]
+        for instance, node, block in read:
+            value, state = core_hash(block.core), states[instance]
+            rounds.opened(state.height + 1, state.round_count + 1)
+            for signed in sealed_statements(block, value, authority(state, node)):
+                checker.said(signed.node, signed.statement)
+                if signed.node == instance and isinstance(signed.statement, Verdict):
+                    recorder.said(instance, signed.statement, block.core.time_us)
+            states[instance] = chain.extend(state, block, value)
+        for instance, _, block in read:
+            checker.appended(instance, block, block.core.time_us)
+            recorder.appended(block, block.core.time_us)

@@ -1,0 +1,308 @@
+"""Founds a coalition: its data, plan, keys, first model and genesis block."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from tclearn.config.data import divided, timeline_of
+from tclearn.config.errors import MisfitError
+from tclearn.config.faults import IgnoreConsent, hospital_of
+from tclearn.config.load import check_code, scenario_digest
+from tclearn.config.notices import Opinion
+from tclearn.config.plugin_refs import is_own
+from tclearn.config.provenance import Provenance, provenance
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.rng import stream_seed
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.proofs.certificate import OWN
+from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
+from tclearn.crypto.digest import Digest, digest
+from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.possession import prove_possession
+from tclearn.crypto.keys.signature import PrivateKey, PublicKey
+from tclearn.fl.attack import Target
+from tclearn.fl.candidate import Candidate
+from tclearn.fl.data import Cohort, samples_digest
+from tclearn.fl.training.numerics import pin
+from tclearn.ledger.format.block import Block, core_hash, founding_core
+from tclearn.ledger.format.genesis import (
+    KEYS_FROM_SEED,
+    DataCommitment,
+    DataCommitments,
+    Genesis,
+    Member,
+    run_digest,
+)
+from tclearn.ledger.format.protection import EpochRule
+from tclearn.ledger.format.review import ReviewRule
+from tclearn.ledger.format.seal import NodeSeal, Seal
+from tclearn.ledger.format.versions.v5 import RELEASE_MARK
+from tclearn.ledger.storage.salt_secrets import SaltSecrets
+
+from .costs import CostProfile, load_profile
+from .keys import first_secrets_of, later_keys_of, sum_keys_of, voting_key, witness_key
+from .learning.batch_training import BatchTraining, TrainingJob
+from .learning.candidates import model_file
+from .learning.committed_data import CommittedData
+from .learning.learner import Learner
+from .learning.norms import Norm
+from .learning.plan import TrainingPlan
+from .learning.planning import first_model_of, training_plan
+from .learning.poisoning import Poisoning, poisonings_of, reported_targets
+from .learning.round_numbers import RoundNumbers
+from .learning.salts import drawn_secrets
+from .wire.joint_key import SumKeys
+
+
+@dataclass(frozen=True, slots=True)
+class Coalition:
+    """The initial state of a run."""
+
+    nodes: tuple[NodeId, ...]
+    """The hospitals, sorted, also those that join later."""
+    keys: Mapping[NodeId, PrivateKey]
+    """The first voting key of each."""
+    later_keys: Mapping[NodeId, tuple[PrivateKey, ...]]
+    """The keys that some hospitals rotate to."""
+    witness_keys: Mapping[NodeId, PrivateKey]
+    """Their checkpoint keys."""
+    quorum_sets: Mapping[NodeId, QuorumSet]
+    """The quorum set of each founder."""
+    trust: Trust
+    """The same, compiled."""
+    quorum_set_digests: Mapping[NodeId, Digest]
+    """The digest of each, as statements contain it."""
+    cohort: Cohort
+    """The data; share number i belongs to hospital number i of the scenario."""
+    plan: TrainingPlan
+    """The model, its training and its validation."""
+    first_model: Candidate
+    """The model before the first round."""
+    genesis: Block
+    """The first block of every replica."""
+    costs: CostProfile
+    """The simulated time of computations."""
+    poisonings: Mapping[NodeId, tuple[Poisoning, ...]]
+    """The attacks of the poisoning hospitals."""
+    first_secrets: Mapping[NodeId, Digest]
+    """Each hospital's secret for its pairwise keys (`ledger.secure_aggregation.key_exchange`); empty if the
+    scenario needs none."""
+    sum_keys: Mapping[NodeId, SumKeys]
+    """Each hospital's keys for encrypted updates; empty if updates are not encrypted."""
+    data: CommittedData | None = None
+    """The records of each round, if they arrive or are withdrawn. `cohort` and the G of `plan` are
+    then those of the last round, for observers only."""
+    reported: tuple[Target, ...] = ()
+    """The triggers of `recall.reported`."""
+    answers: Mapping[str, Mapping[int, int]] = field(default_factory=dict)
+    """By answer file, the experts' ratings by height."""
+
+    @property
+    def witnesses(self) -> Mapping[NodeId, PublicKey]:
+        """The public checkpoint keys."""
+        return {node: key.public_key for node, key in self.witness_keys.items()}
+
+    @property
+    def chain_id(self) -> Digest:
+        """Core hash of the genesis block."""
+        return core_hash(self.genesis.core)
+
+
+def found(
+    scenario: Scenario,
+    made_by: Provenance | None = None,
+    secrets: Mapping[NodeId, SaltSecrets] | None = None,
+) -> Coalition:
+    """Found the coalition of a scenario.
+
+    `made_by` replaces the provenance in the genesis, so that tests can compare digests across
+    commits. With `data.random_salts`, `secrets` are those of an earlier run; by default new ones.
+
+    Raises:
+        DataError: When the data cannot be read or scaled.
+        ProviderError: When no library for the signatures is there.
+        ScenarioError: When the cost profile cannot be read, or the data do not suffice.
+    """
+    check_code(scenario)
+    pin()
+    costs = load_profile(scenario.costs)
+    cohort, data = _data(scenario, secrets)
+    plan = training_plan(scenario, cohort)
+    poisonings = poisonings_of(scenario.faults, cohort)
+    first_set = cohort.global_set if data is None else data.timeline.global_set.at(1, 1)
+    first_model = first_model_of(scenario.seed, replace(plan, global_set=first_set))
+    nodes = tuple(sorted(scenario.hospitals, key=natural))
+    keys = {node: voting_key(scenario, node) for node in nodes}
+    witness_keys = {node: witness_key(scenario, node) for node in nodes}
+    quorum_sets = declared_quorum_sets(scenario.protocol, scenario.founders)
+    norm, by = plan.norm, made_by or provenance()
+    genesis = _genesis(
+        scenario,
+        by,
+        {node: keys[node] for node in scenario.founders},
+        {node: witness_keys[node] for node in scenario.founders},
+        quorum_sets,
+        cohort,
+        first_model,
+        norm,
+        _commitments(scenario, cohort) if data is None else data.founding(),
+    )
+    return Coalition(
+        nodes=nodes,
+        keys=keys,
+        later_keys=later_keys_of(scenario),
+        witness_keys=witness_keys,
+        quorum_sets=quorum_sets,
+        trust=Trust(quorum_sets),
+        quorum_set_digests={node: quorum_set_digest(each) for node, each in quorum_sets.items()},
+        cohort=cohort,
+        plan=plan,
+        first_model=first_model,
+        genesis=genesis,
+        costs=costs,
+        poisonings=poisonings,
+        first_secrets=first_secrets_of(scenario, by, nodes),
+        sum_keys=sum_keys_of(scenario, by, nodes, quorum_sets, norm),
+        data=data,
+        reported=tuple(reported_targets(scenario.recall, cohort)),
+        answers=_answers(scenario),
+    )
+
+
+def _data(
+    scenario: Scenario, secrets: Mapping[NodeId, SaltSecrets] | None
+) -> tuple[Cohort, CommittedData | None]:
+    seed = stream_seed(scenario.seed, "cohort")
+    if not scenario.keeps_blocks:
+        return divided(scenario, seed), None
+    timeline = timeline_of(scenario, seed)
+    if scenario.data.random_salts and secrets is None:
+        secrets = drawn_secrets(scenario.hospitals)
+    data = CommittedData(timeline, scenario.hospitals, seed, secrets)
+    return timeline.cohort_at(scenario.rounds), data
+
+
+def _answers(scenario: Scenario) -> Mapping[str, Mapping[int, int]]:
+    files = [
+        each.answers for each in scenario.notices if isinstance(each, Opinion) and each.answers
+    ]
+    if not files:
+        return {}
+    from tclearn.config.answers import read_answers  # loads Arrow
+
+    return {file: read_answers(Path(file)) for file in files}
+
+
+def _commitments(scenario: Scenario, cohort: Cohort) -> DataCommitments:
+    """The digests of data that never change."""
+    shares = dict(zip(scenario.hospitals, cohort.shares, strict=True))
+    hospitals = tuple(
+        DataCommitment(
+            node, samples_digest(each.train), samples_digest(each.local), len(each.train)
+        )
+        for node, each in sorted(shares.items())
+    )
+    return DataCommitments(samples_digest(cohort.global_set), hospitals)
+
+
+def _epochs(scenario: Scenario) -> EpochRule | None:
+    """The lifetime of the members' pairwise keys, if they need any."""
+    section = scenario.protection
+    if section is None or not scenario.makes_keys:
+        return None
+    return EpochRule(section.rekey_every, scenario.hides_updates)
+
+
+def _genesis(
+    scenario: Scenario,
+    made_by: Provenance,
+    keys: Mapping[NodeId, PrivateKey],
+    witness_keys: Mapping[NodeId, PrivateKey],
+    quorum_sets: Mapping[NodeId, QuorumSet],
+    cohort: Cohort,
+    first_model: Candidate,
+    norm: Norm | None,
+    data: DataCommitments,
+) -> Block:
+    scenario_hash = scenario_digest(scenario)
+    run = run_digest(scenario_hash, made_by.sources)
+    genesis = Genesis(
+        run=run,
+        members=tuple(
+            Member(node, key.public_key, witness_keys[node].public_key)
+            for node, key in sorted(keys.items())
+        ),
+        quorum_sets=quorum_sets,
+        protocol=OWN if is_own(scenario.protocol.name) else scenario.protocol.name,
+        rule=scenario.protocol.rule,
+        round_count=scenario.rounds,
+        quarantine_after=scenario.protocol.quarantine_after,
+        norm=None if norm is None else norm.rule,
+        keys=KEYS_FROM_SEED,
+        scenario=scenario_hash,
+        environment=made_by.environment,
+        data=data,
+        model=model_file(first_model),
+        epochs=_epochs(scenario),
+        review=_review(scenario, cohort),
+        unreleased=RELEASE_MARK,
+    )
+    core = founding_core(genesis)
+    return Block(
+        core, Seal(possessions=_prove(keys, run), witness_possessions=_prove(witness_keys, run))
+    )
+
+
+def _review(scenario: Scenario, cohort: Cohort) -> ReviewRule | None:
+    """The rule for data reviews, if the scenario has any."""
+    section = scenario.review
+    if section is None:
+        return None
+    _, *sides = cohort.image_shape or (0,)
+    if len(set(sides)) > 1:
+        found = f"'{cohort.dataset}' has images of {' x '.join(map(str, sides))}"
+        raise MisfitError(("review",), f"expected a table or square images; {found}")
+    if sides and scenario.withdraw and section.images == "records":
+        reason = "reviewers would see whose images are withdrawn"
+        raise MisfitError(("review", "images"), f"expected 'sums' with 'withdraw': {reason}")
+    conflicts = {owner: tuple(sorted(others)) for owner, others in section.conflicts.items()}
+    return ReviewRule(section.reviewers, section.every, conflicts)
+
+
+def _prove(keys: Mapping[NodeId, PrivateKey], run: Digest) -> tuple[NodeSeal, ...]:
+    return tuple(
+        NodeSeal(node, prove_possession(key, run, node)) for node, key in sorted(keys.items())
+    )
+
+
+def files_key(scenario: Scenario, coalition: Coalition) -> Digest:
+    """The members' key for encrypted models and proofs."""
+    return digest("tclearn/files-key/v1", [scenario.seed, coalition.chain_id])
+
+
+def batch_training_of(
+    scenario: Scenario, coalition: Coalition, rounds: RoundNumbers | None = None
+) -> BatchTraining:
+    """The trainings of a run, of twins as well; any split is expanded."""
+    jobs = {}
+    for instance in scenario.instances:
+        node = NodeId(hospital_of(instance))
+        share = coalition.cohort.shares[scenario.hospitals.index(node)]
+        jobs[instance] = TrainingJob(share.train, coalition.poisonings.get(node, ()))
+    together = scenario.training.scheme == "fedavg"
+    return BatchTraining(coalition.plan, jobs, rounds or RoundNumbers(), together=together)
+
+
+def learner_of(
+    scenario: Scenario, coalition: Coalition, instance: str, batch: BatchTraining
+) -> Learner:
+    """The learner of an instance, with the faults of its hospital."""
+    node = NodeId(hospital_of(instance))
+    share = coalition.cohort.shares[scenario.hospitals.index(node)]
+    poisonings = coalition.poisonings.get(node, ())
+    learner = Learner(instance, node, share, coalition.plan, poisonings, batch)
+    learner.respects_consent = not any(
+        isinstance(each, IgnoreConsent) and each.hospital == node for each in scenario.faults
+    )
+    return learner

@@ -1,0 +1,147 @@
+"""Assembles the outcome of a run from its hospitals and its monitor."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence, Set
+from dataclasses import dataclass
+
+from tclearn.config.scenario import Scenario
+from tclearn.config.units import format_duration
+from tclearn.ledger.format.block import RecordType
+
+from ..engine.findings import Ending, Finding, Invariant, Status
+from ..engine.host import Host
+from ..engine.network import Traffic
+from ..engine.payload import Work
+from ..engine.trace import TraceWriter
+from .bootstrap import Coalition
+from .evaluation import on_test
+from .hospital.hospital import Hospital
+from .learning.privacy import budget_findings, privacy_loss
+from .monitor.run_monitor import RunMonitor
+from .monitor.traffic_meter import TrafficMeter
+from .outcome import InstanceRow, Outcome, RoundRow, StageRow
+
+
+@dataclass(frozen=True, slots=True)
+class End:
+    """The reason why a run stopped."""
+
+    ending: Ending
+    signal: int | None = None
+    """The signal that stopped it, if one came."""
+
+
+def conclude(
+    scenario: Scenario,
+    coalition: Coalition,
+    monitor: RunMonitor,
+    hosts: Sequence[tuple[Host, Hospital]],
+    meter: TrafficMeter,
+    trace: TraceWriter,
+    awaited: Set[str],
+    end: End,
+) -> Outcome:
+    """Assemble the outcome of a run; `awaited` are the instances whose end ends it."""
+    recorder = monitor.recorder
+    rounds = tuple(row for _, row in sorted(recorder.rounds.items()))
+    reason = _reason(end.ending, scenario, rounds)
+    traffic = meter.traffic()
+    by_sender: dict[str, Traffic] = defaultdict(Traffic)
+    for (sender, _), each in traffic.items():
+        by_sender[sender] += each
+    rows = tuple(_row(host, member, by_sender[host.instance]) for host, member in hosts)
+    first = coalition.first_model
+    first_score, first_loss = first.claim.global_score_ppm, coalition.plan.global_loss(first.file)
+    replica = next(member.replica for host, member in hosts if host.instance in awaited)
+    changes = (RecordType.ACCEPTED, RecordType.ROLL_BACK)
+    last = next((row for row in reversed(rounds) if row.type in changes), None)
+    if last is not None and last.type is RecordType.ROLL_BACK:
+        last = recorder.rounds.get(replica.state.models[-1].height)
+    author_count = 0 if last is None else len(last.authors)
+    model = replica.model
+    sent = _sent_counts(hosts, monitor)
+    loss = privacy_loss(scenario, coalition.plan.privacy, coalition.cohort, sent, coalition.data)
+    return Outcome(
+        scenario.name,
+        scenario.seed,
+        {**_findings(monitor, end, reason), **budget_findings(loss)},
+        {invariant: Status(scenario.expected(invariant)) for invariant in Invariant},
+        rounds,
+        tuple(recorder.verdicts),
+        recorder.updates.rows(),
+        rows,
+        tuple(row for host, _ in hosts for row in _stage_rows(host, meter)),
+        traffic,
+        recorder.accused,
+        recorder.suspected,
+        tuple(sorted(monitor.checker.quarantined_honest)),
+        first_score,
+        first_score if last is None or last.global_score is None else last.global_score,
+        first_loss,
+        first_loss if last is None else last.global_loss,
+        next(row.chain_head for row in rows if row.instance in awaited),
+        trace.digest(),
+        trace.event_count,
+        trace.time_us,
+        end.ending,
+        reason,
+        end.signal,
+        model,
+        on_test(scenario, coalition, model, author_count),
+        loss,
+        tuple(monitor.checker.defences.rows),
+    )
+
+
+def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) -> Counter[str]:
+    """The number of updates of each hospital and its twin.
+
+    The budget book also has those from before a resumption; the monitor also sees unbooked ones.
+    """
+    seen = Counter(row.instance for row in monitor.recorder.updates.rows())
+    sent: Counter[str] = Counter()
+    for host, member in hosts:
+        sent[member.node] += max(member.booked_count, seen[host.instance])
+    return sent
+
+
+def _findings(monitor: RunMonitor, end: End, reason: str) -> Mapping[Invariant, Finding]:
+    """The status of all invariants, including secrecy if updates were hidden."""
+    why = f"{reason};" if reason else "when the run stopped,"
+    running = end.ending is not Ending.FINISHED
+    findings = monitor.checker.findings(still_running=running, why=why)
+    return findings if monitor.secrecy is None else {**findings, **monitor.secrecy.findings()}
+
+
+def _reason(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> str:
+    """The reason why a run stopped early without a signal; empty if it did not."""
+    since = f"slot {rounds[-1].height}" if rounds else "the beginning"
+    match ending:
+        case Ending.TIME_LIMIT:
+            limit = format_duration(scenario.time_limit_us)
+            return f"time limit of {limit} reached; no progress since {since}"
+        case Ending.STALLED:
+            return f"stalled: only retransmissions remained; no progress since {since}"
+        case Ending.FINISHED | Ending.INTERRUPTED:
+            return ""
+
+
+def _row(host: Host, member: Hospital, sent: Traffic) -> InstanceRow:
+    state = member.replica.state
+    return InstanceRow(
+        host.instance,
+        state.height,
+        state.head,
+        state.ended,
+        member.signature_count,
+        sum(host.processor.spent.values()),
+        sent,
+    )
+
+
+def _stage_rows(host: Host, meter: TrafficMeter) -> Iterator[StageRow]:
+    for work in Work:
+        if work in host.processor.spent:
+            yield StageRow(host.instance, work, host.processor.spent[work])
+    for purpose, sent in meter.sent(host.instance).items():
+        yield StageRow(host.instance, purpose, sent=sent, sealed=meter.sealed)

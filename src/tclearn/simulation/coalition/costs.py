@@ -1,0 +1,135 @@
+"""The simulated time of computations: medians from a profile, never the wall clock.
+
+Two machines therefore give the same trace. ``benchmarks/cost_profile.py`` measures and writes a
+profile.
+"""
+
+from dataclasses import dataclass, fields
+from pathlib import Path
+
+from tclearn.config.document import read_file
+from tclearn.config.errors import ScenarioError, shown
+from tclearn.config.yaml_loader import read_yaml
+
+PROFILES = Path(__file__).parent.parent / "costs"
+"""The profiles that come with the program."""
+DEFAULT = "default"
+"""The profile that supplies missing keys."""
+_LATER = {"mask_parameter_ns", "encrypt_ns", "decrypt_ns", "add_ns"}
+"""The keys that a profile may omit, because those of tclearn 0.1.0 lack them."""
+NANOSECONDS_MAX = 10**12
+"""The largest cost: about a quarter of an hour."""
+
+
+@dataclass(frozen=True, slots=True)
+class CostProfile:
+    """Medians in nanoseconds on one core."""
+
+    train_ns: int
+    """Training, per sample and epoch."""
+    validate_ns: int
+    """Validating a candidate on G and L, per sample."""
+    sign_ns: int
+    """One signature."""
+    verify_ns: int
+    """Verifying one signature."""
+    prove_ns: int
+    """The fixed part of proving a norm."""
+    prove_parameter_ns: int
+    """Proving a norm, per parameter."""
+    check_ns: int
+    """The fixed part of verifying such a proof."""
+    check_parameter_ns: int
+    """Verifying it, per parameter."""
+    mask_parameter_ns: int
+    """One mask of an update, for each parameter; there is one for each member."""
+    encrypt_ns: int
+    """Encrypting under a joint key, for each ciphertext."""
+    decrypt_ns: int
+    """A holder's decryption share, per ciphertext."""
+    add_ns: int
+    """Checking and adding the ciphertexts of others, per ciphertext."""
+
+    def train_us(self, sample_count: int, epoch_count: int) -> int:
+        """Simulated microseconds of a training."""
+        return max(1, self.train_ns * sample_count * epoch_count // 1000)
+
+    def validate_us(self, sample_count: int) -> int:
+        """Simulated microseconds of a validation."""
+        return max(1, self.validate_ns * sample_count // 1000)
+
+    def prove_us(self, parameter_count: int) -> int:
+        """Simulated microseconds of proving the norm of an update."""
+        return (self.prove_ns + self.prove_parameter_ns * parameter_count) // 1000
+
+    def check_us(self, parameter_count: int) -> int:
+        """Simulated microseconds of verifying such a proof."""
+        return (self.check_ns + self.check_parameter_ns * parameter_count) // 1000
+
+    def mask_us(self, parameter_count: int, mask_count: int) -> int:
+        """Simulated microseconds of this many masks."""
+        return self.mask_parameter_ns * parameter_count * mask_count // 1000
+
+    def encrypt_us(self, ciphertext_count: int) -> int:
+        """Simulated microseconds of encrypting an update."""
+        return self.encrypt_ns * ciphertext_count // 1000
+
+    def decrypt_us(self, ciphertext_count: int) -> int:
+        """Simulated microseconds of a holder's decryption share."""
+        return self.decrypt_ns * ciphertext_count // 1000
+
+    def add_us(self, ciphertext_count: int) -> int:
+        """Simulated microseconds of adding this many ciphertexts of others."""
+        return self.add_ns * ciphertext_count // 1000
+
+    @property
+    def sign_us(self) -> int:
+        """Simulated microseconds of one signature."""
+        return self.sign_ns // 1000
+
+    @property
+    def verify_us(self) -> int:
+        """Simulated microseconds of verifying one signature."""
+        return self.verify_ns // 1000
+
+
+def load_profile(name_or_path: str) -> CostProfile:
+    """Read a cost profile: one that comes with the program by its name, or a YAML file.
+
+    Raises:
+        ScenarioError: When there is none, or it is not a cost profile.
+    """
+    own = name_or_path.endswith(".yaml")
+    path = Path(name_or_path) if own else PROFILES / f"{name_or_path}.yaml"
+    if not own and not path.is_file():
+        known = ", ".join(sorted(each.stem for each in PROFILES.glob("*.yaml")))
+        raise ScenarioError(f"costs: no profile {name_or_path!r}; built-in profiles: {known}")
+    try:
+        content = read_yaml(read_file(path, str(path)), lambda line: f"{path}:{line}", {})
+    except ScenarioError as error:
+        raise ScenarioError(f"costs: {error}") from None
+    return _read_profile(content, path)
+
+
+def _read_profile(content: object, path: Path) -> CostProfile:
+    names = [field.name for field in fields(CostProfile)]
+    if not isinstance(content, dict):
+        raise ScenarioError(f"costs: expected {', '.join(names)} in {path}")
+    unknown = [shown(str(key)) for key in content if key not in names]
+    missing = [name for name in names if name not in content]
+    if unknown or not set(missing) <= _LATER:
+        fault = (
+            f"unknown keys: {', '.join(unknown)}" if unknown else f"missing: {', '.join(missing)}"
+        )
+        raise ScenarioError(f"costs: expected {', '.join(names)} in {path}; {fault}")
+    if missing:
+        usual = load_profile(DEFAULT)
+        content = {**content, **{name: getattr(usual, name) for name in missing}}
+    for name in names:
+        value = content[name]
+        if type(value) is not int or not 0 <= value <= NANOSECONDS_MAX:
+            raise ScenarioError(
+                f"costs: expected {name} in {path} to be 0 to {NANOSECONDS_MAX} (nanoseconds), "
+                f"found {shown(repr(value))}"
+            )
+    return CostProfile(**content)

@@ -1,0 +1,135 @@
+"""Scores on the test set T, of the coalition's model and of the baselines.
+
+An observer measures this. No hospital has T, and nothing of it is in a message or a ledger.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from tclearn.config.scenario import Scenario
+from tclearn.fl.attack import Target, marked
+from tclearn.fl.baselines import baselines
+from tclearn.fl.certified_robustness import certified, reach
+from tclearn.fl.data import Samples
+from tclearn.fl.model import Weights, from_bytes
+from tclearn.fl.validate import Score, evaluate
+
+from .bootstrap import Coalition
+
+
+@dataclass(frozen=True, slots=True)
+class OnTest:
+    """Scores on T, in millionths."""
+
+    coalition: int
+    """Of the last accepted model."""
+    recalls: Mapping[str, int]
+    """Its recall by class; for a policy, the expected outcome by class."""
+    triggered: int | None
+    """The share of targeted patients that get the attacker's class; None without a backdoor."""
+    certified: Mapping[int, int]
+    """By number of hospitals: the share classified correctly for any updates of that many in the
+    last round. Only for linear models with norm proofs."""
+    without: Mapping[str, int]
+    """Baselines with the same training budget: on G alone (`global`), at each hospital alone
+    (`local`, their mean), and on pooled data (`pooled`)."""
+
+
+def on_test(
+    scenario: Scenario, coalition: Coalition, file: bytes, updates: int = 0
+) -> OnTest | None:
+    """Evaluate the last model, an aggregate of `updates` updates, on T; None without T."""
+    plan, test_set = coalition.plan, coalition.cohort.test_set
+    if not len(test_set):
+        return None
+    weights, plans = from_bytes(plan.model, file), plan.thresholds.score == "return"
+
+    def share(samples: Samples) -> int:
+        return evaluate(plan.model, weights, samples, "return" if plans else "accuracy")
+
+    names, labels = coalition.cohort.class_names, test_set.labels
+    return OnTest(
+        score_on_test(coalition, weights),
+        {
+            names[label]: share(
+                Samples(test_set.features[labels == label], labels[labels == label])
+            )
+            for label in np.unique(labels).tolist()
+        },
+        trigger_success(coalition, weights),
+        _certified(coalition, weights, updates),
+        _remembered(scenario, coalition),
+    )
+
+
+def score_on_test(coalition: Coalition, weights: Weights) -> int:
+    """The score of a model on T, in millionths."""
+    plan, test_set = coalition.plan, coalition.cohort.test_set
+    return evaluate(plan.model, weights, test_set, reported_score(plan.thresholds.score))
+
+
+def trigger_success(coalition: Coalition, weights: Weights) -> int | None:
+    """The success of the attackers' best trigger on T, in millionths; None without a backdoor."""
+    spec, test_set = coalition.plan.model, coalition.cohort.test_set
+    triggered = (_as_called(test_set, target) for target in _triggers(coalition))
+    return max((evaluate(spec, weights, each, "accuracy") for each in triggered), default=None)
+
+
+def reported_score(score: Score) -> Score:
+    """The score that results report: in patients, also if hospitals validate by likelihood."""
+    return score if score in ("balanced-accuracy", "return") else "accuracy"
+
+
+def _certified(coalition: Coalition, weights: Weights, updates: int) -> Mapping[int, int]:
+    plan, norm = coalition.plan, coalition.plan.norm
+    if norm is None or not plan.model.is_linear or not updates:
+        return {}
+    bound, test_set = norm.quantizer.bound / norm.quantizer.scale, coalition.cohort.test_set
+    return {
+        faulty: certified(plan.model, weights, test_set, reach(bound, updates, faulty))
+        for faulty in range(1, (updates - 1) // 3 + 1)
+    }
+
+
+def _triggers(coalition: Coalition) -> Iterator[Target]:
+    for poisonings in coalition.poisonings.values():
+        for each in poisonings:
+            if each.attack.target is not None and each.attack.target.trigger:
+                yield each.attack.target
+
+
+def _as_called(samples: Samples, target: Target) -> Samples:
+    """The samples that a backdoor targets, with the attacker's class."""
+    found = marked(samples, target)
+    return Samples(found.features, np.full(len(found), target.label, dtype=np.int64))
+
+
+def without_coalition(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
+    """Train without a coalition, as long as a hospital trains in one."""
+    plan, turns = coalition.plan, scenario.rounds
+    if scenario.training.scheme == "sequential":
+        turns = -(-turns // len(scenario.hospitals))
+    start = from_bytes(plan.model, coalition.first_model.file)
+    score = reported_score(plan.thresholds.score)
+    return baselines(plan.model, start, coalition.cohort, plan.training, turns, score)
+
+
+_KNOWN: Final[dict[str, Mapping[str, int]]] = {}
+_KNOWN_MAX: Final = 1000
+
+
+def _remembered(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
+    """The same, cached for the replications of a study that share these inputs."""
+    parts = scenario.data, scenario.model, scenario.training
+    key = " ".join(each.model_dump_json() for each in parts)
+    key += f" {scenario.seed} {scenario.rounds} {scenario.hospitals} {scenario.validation.score}"
+    if scenario.withdraw:  # the key would not cover the content of its lists
+        return without_coalition(scenario, coalition)
+    if key not in _KNOWN:
+        if len(_KNOWN) >= _KNOWN_MAX:
+            _KNOWN.clear()
+        _KNOWN[key] = without_coalition(scenario, coalition)
+    return _KNOWN[key]

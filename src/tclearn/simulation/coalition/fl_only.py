@@ -1,0 +1,291 @@
+"""Runs only the learning of a scenario, without messages, signatures, files or time.
+
+Hospitals train, admit, combine, judge and vote as in a whole run, by the same functions, and the
+chain's own rules say who leads, who is quarantined and when it ends. So models, verdicts and
+decisions equal those of the whole run, to the bit, wherever every message arrives in time and
+nobody lies but in verdicts.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+from tclearn.config.faults import Bias, Collude, IgnoreConsent, Poison
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.messages import Validated
+from tclearn.consensus.statements import NO_CANDIDATE, REASON_DEADLINE, Verdict, Vote
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.admission import UpdateStatus
+from tclearn.fl.candidate import Candidate
+from tclearn.fl.update import Update
+from tclearn.ledger import chain
+from tclearn.ledger.format.block import Block, RecordType, core_hash
+from tclearn.ledger.format.body import Candidate as Body
+from tclearn.ledger.format.body import candidate_digest
+from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.model import ModelFile
+from tclearn.ledger.format.seal import Seal, VerdictSeal, VoteSeal
+from tclearn.ledger.reputation import refusal_of
+from tclearn.ledger.state import ChainState
+
+from ..adversaries.interposer import Interposer, interposer_of
+from ..engine.findings import Ending, Invariant, Status
+from .bootstrap import Coalition, batch_training_of, learner_of
+from .evaluation import on_test
+from .hospital.validation import REFUSALS_MAX, judge_end
+from .learning.candidates import model_candidate
+from .learning.learner import Learner
+from .learning.privacy import budget_findings, privacy_loss
+from .learning.round_numbers import RoundNumbers
+from .monitor.checker import InvariantChecker
+from .monitor.recorder import Recorder
+from .outcome import Outcome
+from .state.evidence_pool import EvidencePool
+from .wire.block_builder import absent_core, accepted_core, end_of, rejected_core
+from .wire.messages import Draft
+
+UNSIGNED: Final = b""
+"""The stand-in for every signature."""
+
+
+def why_not(scenario: Scenario) -> str | None:
+    """Return the part of a scenario that needs more than learning; None if there is none."""
+    protocol = scenario.protocol
+    if protocol.name == "authority" or protocol.rule == "quorum-sets":
+        return "protocol: these quorum sets need more than a count of verdicts"
+    section = scenario.protection
+    if scenario.makes_keys or (section is not None and section.encrypts):
+        return "protection: key exchange and secure aggregation need a full run"
+    if scenario.proof is not None:
+        return "proof: norm proofs need a full run"
+    if scenario.recall is not None:
+        return "recall: votes on recalls need a full run"
+    if scenario.review is not None:
+        return "review: votes on data need a full run"
+    if scenario.notices:
+        return "notices: votes on them need a full run"
+    if scenario.network.loses:
+        return "network: messages are lost"
+    for index, fault in enumerate(scenario.faults):
+        if not isinstance(fault, Poison | Bias | Collude | IgnoreConsent) or (
+            isinstance(fault, Poison) and (fault.forges or fault.claims > 1)
+        ):
+            return f"faults.{index}: '{fault.kind}' is a fault of messages or proofs"
+    return None
+
+
+class _Run:
+    """The hospitals around one unsigned chain."""
+
+    def __init__(self, scenario: Scenario, coalition: Coalition) -> None:
+        self._scenario, self._coalition = scenario, coalition
+        self._plan = coalition.plan
+        genesis = coalition.genesis
+        self.state: ChainState = chain.start(genesis, core_hash(genesis.core))
+        self.model = coalition.first_model.file
+        self._rounds = RoundNumbers()
+        batch = batch_training_of(scenario, coalition, self._rounds)
+        self._learners: dict[NodeId, Learner] = {}
+        self._liars: dict[NodeId, Interposer] = {}
+        for node in scenario.hospitals:
+            self._learners[node] = learner_of(scenario, coalition, node, batch)
+            liar = interposer_of(scenario.faults, node, scenario.instances, scenario.seed)
+            if liar is not None:
+                self._liars[node] = liar
+        self._pools = {
+            node: EvidencePool(node, genesis, lambda _: None) for node in coalition.nodes
+        }
+        honest = frozenset(map(str, self._learners.keys() - self._liars.keys()))
+        self._first = min(honest, default="")
+        self.checker = InvariantChecker(genesis, honest, honest, coalition.poisonings)
+        self.recorder = Recorder(
+            lambda body: coalition.plan.global_loss(self._proposed), len(coalition.nodes)
+        )
+        self._proposed = b""
+        self._files: dict[ModelFile, bytes] = {}
+        self.sent: Counter[str] = Counter()
+        """Updates by hospital; without crashes and withdrawals this is the whole budget book."""
+
+    def play(self) -> None:
+        """Decide slot after slot, to the end record."""
+        while not self.state.ended:
+            self.step()
+
+    def step(self) -> None:
+        """Decide one slot."""
+        self._rounds.opened(self.state.height + 1, self.state.round_count + 1)
+        if (data := self._coalition.data) is not None:
+            files = {**self._files, self.state.model: self.model}
+            self._files = {each.model: files[each.model] for each in self.state.models}
+            self._plan = replace(self._plan, global_set=data.global_set(self.state))
+            for learner in self._learners.values():
+                learner.follow_data(data, self.state, self._files.__getitem__)
+        self._decide(*self._candidate())
+
+    def _candidate(self) -> tuple[Body | None, Mapping[NodeId, Validated]]:
+        """The leader's candidate, if any, and each hospital's verdict on it."""
+        state, leader = self.state, self.state.leader
+        slot = state.height + 1
+        motion = self._pools[leader].next_motion(state)
+        if motion is not None:
+            body, name = motion[0], candidate_digest(motion[0])
+            draft = Draft(accepted_core(state, body, state.time_us + 1, leader), *motion, ())
+            return body, {
+                node: pool.judge(slot, name, draft, state) for node, pool in self._pools.items()
+            }
+        if state.round_count >= state.genesis.round_count:
+            end = end_of(state)
+            judged = judge_end(slot, candidate_digest(end), end, state)
+            return end, dict.fromkeys(self._learners, judged)
+        return self._round(slot, leader)
+
+    def _round(self, slot: int, leader: NodeId) -> tuple[Body | None, Mapping[NodeId, Validated]]:
+        """Train, combine and judge."""
+        state, scheme = self.state, self._scenario.training.scheme
+        authors = sorted(self._learners.keys() - state.excluded)
+        if scheme == "sequential":
+            authors = [each for each in authors if each == leader]
+        if self._plan.privacy is not None:
+            authors = [each for each in authors if self.sent[each] < self._plan.privacy.updates_max]
+        self.sent.update(authors)
+        updates, entries = [], []
+        for author in authors:
+            learner = self._learners[author]
+            update = learner.train(slot, self.model)
+            entry = learner.entry(update)
+            self.recorder.updates.submitted(author, slot, entry, learner.origin(slot))
+            updates.append(update)
+            entries.append(entry)
+        made, fates = self._combined(leader, updates) if updates else (None, ())
+        if made is None:
+            late = Validated(slot, NO_CANDIDATE, accept=False, reason=REASON_DEADLINE, scores=())
+            return None, dict.fromkeys(self._learners, late)
+        chosen = tuple(
+            entry
+            for entry, fate in zip(entries, fates, strict=True)
+            if fate is UpdateStatus.ADMITTED
+        )
+        refused = tuple(_refusals(entries, chosen))
+        body = model_candidate(made, state.model.tensors, scheme, chosen)
+        self._proposed = made.file
+        return body, dict(self._judged(slot, candidate_digest(body), made, refused))
+
+    def _combined(
+        self, leader: NodeId, updates: Sequence[Update]
+    ) -> tuple[Candidate | None, Sequence[UpdateStatus]]:
+        learner = self._learners[leader]
+        if learner.combines:
+            return learner.admitted(self.model, updates)
+        return learner.combine(self.model, updates, b""), [UpdateStatus.ADMITTED] * len(updates)
+
+    def _judged(
+        self, slot: int, name: Digest, made: Candidate, refused: tuple[tuple[str, int], ...]
+    ) -> Iterator[tuple[NodeId, Validated]]:
+        """Each hospital's measurement; measurements that are equal for all are made once."""
+        found = self._plan.measure(made.file, made.claim)
+        for node, learner in self._learners.items():
+            said = learner.judge(found)
+            scores = tuple(sorted((*said.scores.items(), *refused)))
+            yield node, Validated(slot, name, said.accept, said.reason.value, scores)
+
+    def _decide(self, body: Body | None, judged: Mapping[NodeId, Validated]) -> None:
+        """Count the verdicts, and append the outcome that they justify."""
+        state, leader, trust = self.state, self.state.leader, self._coalition.trust
+        if body is None:
+            core = absent_core(state, self._scenario.protocol.proposal_timeout_us)
+        else:
+            core = accepted_core(state, body, state.time_us + 1, leader)
+            judged = {node: self._told(node, said, leader) for node, said in judged.items()}
+            accepting = sum(trust.bits[node] for node, said in judged.items() if said.accept)
+            core = core if trust.convinces(leader, accepting) else rejected_core(core)
+        verdicts = []
+        for node, said in sorted(judged.items()):
+            parts = said.candidate, said.accept, said.reason, said.scores
+            verdict = Verdict(core.slot, *parts)
+            self.checker.said(node, verdict)
+            self.recorder.said(node, verdict, core.time_us)
+            verdicts.append(VerdictSeal(node, *parts, UNSIGNED))
+        votes = tuple(VoteSeal(node, UNSIGNED) for node in sorted(self._learners))
+        self._append(Block(core, Seal(verdicts=tuple(verdicts), votes=votes)))
+
+    def _told(self, node: NodeId, said: Validated, leader: NodeId) -> Validated:
+        """The verdict that a hospital reports, which is false if it lies."""
+        return self._liars[node].judge(said, leader) if node in self._liars else said
+
+    def _append(self, block: Block) -> None:
+        value = core_hash(block.core)
+        self.state = chain.extend(self.state, block, value)
+        if self._first:
+            self.checker.said(self._first, Vote(block.core.slot, value))
+            self.checker.appended(self._first, block, block.core.time_us)
+        row = self.recorder.appended(block, block.core.time_us)
+        if isinstance(block.core.body, ModelCandidate):
+            for learner in self._learners.values():
+                learner.tried(self._proposed)
+        if (
+            block.core.type is RecordType.ACCEPTED
+            and row is not None
+            and row.global_score is not None
+        ):
+            self.model = self._proposed
+            measured = {each.node: dict(each.scores).get("local") for each in block.seal.verdicts}
+            for node, learner in self._learners.items():
+                learner.adopt(self.model, row.global_score, measured[node])
+
+
+def models_by_round(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[int, bytes]]:
+    """Run only the learning, and yield the count of rounds and the model after each slot."""
+    run = _Run(scenario, coalition)
+    while not run.state.ended:
+        run.step()
+        yield run.state.round_count, run.model
+
+
+def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
+    """Run only the learning of a scenario for which `why_not` returns None."""
+    run = _Run(scenario, coalition)
+    run.play()
+    rounds = tuple(row for _, row in sorted(run.recorder.rounds.items()))
+    last = next((row for row in reversed(rounds) if row.type is RecordType.ACCEPTED), None)
+    first, plan = coalition.first_model, coalition.plan
+    first_score, first_loss = first.claim.global_score_ppm, plan.global_loss(first.file)
+    loss = privacy_loss(scenario, plan.privacy, coalition.cohort, run.sent, coalition.data)
+    return Outcome(
+        scenario=scenario.name,
+        seed=scenario.seed,
+        findings={**run.checker.findings(still_running=False), **budget_findings(loss)},
+        expected={name: Status(scenario.expected(name)) for name in Invariant},
+        rounds=rounds,
+        verdicts=tuple(run.recorder.verdicts),
+        updates=run.recorder.updates.rows(),
+        instances=(),
+        stages=(),
+        traffic={},
+        accused={},
+        suspected={},
+        quarantined_honest=tuple(sorted(run.checker.quarantined_honest)),
+        first_score=first_score,
+        final_score=first_score if last is None or last.global_score is None else last.global_score,
+        first_loss=first_loss,
+        final_loss=first_loss if last is None else last.global_loss,
+        chain_head=run.state.head,
+        trace_digest=run.state.head,
+        event_count=0,
+        time_us=0,
+        ending=Ending.FINISHED,
+        reason="",
+        stopped_by=None,
+        model=run.model,
+        on_test=on_test(scenario, coalition, run.model),
+        privacy_loss=loss,
+    )
+
+
+def _refusals(
+    entries: Sequence[UpdateEntry], chosen: Sequence[UpdateEntry]
+) -> Iterator[tuple[str, int]]:
+    """A score for each author whose update is refused."""
+    left_out = [entry for entry in entries if entry not in chosen]
+    return ((refusal_of(entry.author), 1) for entry in left_out[:REFUSALS_MAX])

@@ -1,0 +1,132 @@
+"""One hospital's examination of a model against its ancestors.
+
+The author of a recall and the voters run the same code, so that findings on G are equal.
+"""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Final
+
+from tclearn.config.recalls import RecallSection
+from tclearn.fl.attack import Target
+from tclearn.fl.backdoor_detection import Hits, better_model, hits, trigger_effect
+from tclearn.fl.data import Samples
+from tclearn.fl.model import Weights, from_bytes
+from tclearn.ledger.errors import BlobError
+from tclearn.ledger.format.notice import MILLION
+from tclearn.ledger.format.recall import RecallEvidence, RecallGround
+from tclearn.ledger.models import AcceptedModel, Models
+
+from ..learning.triggers import trigger_of
+from ..state.incarnation import Incarnation
+
+_COMPARABLE_PPM: Final = 50_000
+"""A baseline for a trigger is at most this much less accurate on G than the tested model. A barely
+trained model responds to triggers at random."""
+_MARGIN_PPM: Final = 100_000
+"""After a recall, a trigger's effect may exceed that in the good model by at most this."""
+_CONFIRMATION_PPM: Final = 50_000
+"""The level at which a voter tests one given pair of models on its own L."""
+
+
+@dataclass(frozen=True, slots=True)
+class Harm:
+    """A finding, with the model to go back to."""
+
+    good: AcceptedModel
+    """The last good model."""
+    evidence: RecallEvidence
+    """The measurements behind it."""
+
+
+class Examination:
+    """Tests the last of some models, on the data that the hospital has now."""
+
+    def __init__(self, mine: Incarnation, section: RecallSection, models: Models) -> None:
+        self._replica, self._section = mine.replica, section
+        self._plan, self._local_set = mine.learner.plan, mine.learner.local_set
+        *self._ancestors, self._tested = models
+        self._recent = self._ancestors[-max(section.depth, section.every) :]
+        self._weights: dict[int, Weights] = {}
+        self.sample_count = 0
+        """Samples evaluated so far, for the simulated time."""
+
+    def backdoor(self, target: Target) -> Harm | None:
+        """Find that a trigger's effect has risen.
+
+        The good model is the first with the least effect: a backdoor can grow for some rounds
+        before it changes a single prediction on G.
+        """
+        effect, rise = self._effect(self._tested, target), self._section.effect_ppm
+        if effect < rise or not self._comparable:
+            return None
+        effects = {each: self._effect(each, target) for each in self._comparable}
+        good, least = min(effects.items(), key=lambda each: each[1])
+        if effect - least < rise:
+            return None
+        trigger = trigger_of(target, least + min(_MARGIN_PPM, rise // 2))
+        tested = self._tested.height
+        return Harm(good, RecallEvidence(RecallGround.BACKDOOR, tested, (least, effect), trigger))
+
+    def global_harm(self) -> Harm | None:
+        """Find that an earlier model is significantly more accurate on G."""
+        return self._harm(RecallGround.GLOBAL_HARM, self._plan.global_set)
+
+    def local_harm(self) -> Harm | None:
+        """Find the same on this hospital's L."""
+        return self._harm(RecallGround.LOCAL_HARM, self._local_set)
+
+    def confirms_harm(self, good_height: int) -> bool:
+        """Whether this hospital's L shows the loss that another hospital reports."""
+        named = self._readable(each for each in self._ancestors if each.height == good_height)
+        earlier = [self._hits(each, self._local_set) for each in named]
+        current = self._hits(self._tested, self._local_set)
+        return better_model(earlier, current, _CONFIRMATION_PPM) is not None
+
+    def _harm(self, ground: RecallGround, samples: Samples) -> Harm | None:
+        # On a skewed L, untrained weights that always give one answer can beat a good model.
+        models = self._readable(each for each in self._recent if each.height)
+        earlier = [self._hits(each, samples) for each in models]
+        current = self._hits(self._tested, samples)
+        best = better_model(earlier, current, self._section.significance_ppm)
+        if best is None:
+            return None
+        measured = _accuracy(earlier[best]), _accuracy(current)
+        return Harm(models[best], RecallEvidence(ground, self._tested.height, measured))
+
+    @cached_property
+    def _comparable(self) -> list[AcceptedModel]:
+        samples = self._plan.global_set
+        least = _accuracy(self._hits(self._tested, samples)) - _COMPARABLE_PPM
+        models = self._readable(each for each in self._recent if each.height)
+        return [each for each in models if _accuracy(self._hits(each, samples)) >= least]
+
+    def _readable(self, models: Iterable[AcceptedModel]) -> list[AcceptedModel]:
+        """Where files are encrypted, a new member lacks those from before it joined."""
+        found = []
+        for each in models:
+            try:
+                self._load(each)
+            except BlobError:
+                continue
+            found.append(each)
+        return found
+
+    def _load(self, model: AcceptedModel) -> Weights:
+        if model.height not in self._weights:
+            file = self._replica.file_of(model.model)
+            self._weights[model.height] = from_bytes(self._plan.model, file)
+        return self._weights[model.height]
+
+    def _hits(self, model: AcceptedModel, samples: Samples) -> Hits:
+        self.sample_count += len(samples)
+        return hits(self._plan.model, self._load(model), samples)
+
+    def _effect(self, model: AcceptedModel, target: Target) -> int:
+        self.sample_count += len(self._plan.global_set)
+        return trigger_effect(self._plan.model, self._load(model), self._plan.global_set, target)
+
+
+def _accuracy(correct: Hits) -> int:
+    return int(correct.sum()) * MILLION // len(correct)

@@ -1,0 +1,60 @@
+"""The opinions of one hospital's experts."""
+
+from collections.abc import Iterator
+
+from tclearn.config.notices import Opinion
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.fl.data import Samples
+from tclearn.fl.model import from_bytes
+from tclearn.fl.validate import evaluate
+from tclearn.ledger.format.notice import OpinionNotice
+from tclearn.ledger.state import ChainState
+
+from ..state.incarnation import Incarnation
+
+
+class Experts:
+    """Rates models from an answer file, on the experts' own patients, or on L."""
+
+    def __init__(self, mine: Incarnation) -> None:
+        self._mine = mine
+        self._given: dict[int, OpinionNotice] = {}
+        self._decided: set[tuple[Digest, int]] = set()
+
+    def settle(self, notice: OpinionNotice) -> None:
+        """Note a decided opinion of this hospital."""
+        self._decided.add((notice.model, notice.rating))
+
+    def opinion(self, asked: Opinion, state: ChainState) -> OpinionNotice | None:
+        """The opinion to put to the vote now, if there is one."""
+        node, text = self._mine.node, sha256(asked.reason.encode())
+        if asked.answers is not None:
+            answer = next(self._open_answers(asked.answers, state), None)
+            return None if answer is None else OpinionNotice(node, *answer, text)
+        # All experts rate the model that was current when they were asked, unless it is withdrawn.
+        given = self._given.get(asked.from_round)
+        if given is None or all(each.model.tensors != given.model for each in state.models):
+            rating = self._rating() if asked.rating_ppm is None else asked.rating_ppm
+            self._given[asked.from_round] = OpinionNotice(node, state.model.tensors, rating, text)
+        return self._given[asked.from_round]
+
+    def _open_answers(self, file: str, state: ChainState) -> Iterator[tuple[Digest, int]]:
+        ratings = self._mine.shared.coalition.answers[file]
+        rated = (each for each in state.models if each.height in ratings)
+        answers = ((each.model.tensors, ratings[each.height]) for each in rated)
+        return (each for each in answers if each not in self._decided)
+
+    def _rating(self) -> int:
+        """The score on the experts' own patients, or on L while they have none."""
+        mine, plan, cases = self._mine, self._mine.learner.plan, self._own_patients()
+        if cases is None or not len(cases):
+            return mine.learner.local_score(mine.replica.model)
+        weights = from_bytes(plan.model, mine.replica.model)
+        return evaluate(plan.model, weights, cases, plan.thresholds.score)
+
+    def _own_patients(self) -> Samples | None:
+        mine, coalition = self._mine, self._mine.shared.coalition
+        if coalition.data is not None:
+            return coalition.data.expert_set(mine.node, mine.replica.state)
+        sets = coalition.cohort.expert_sets
+        return sets[mine.shared.scenario.hospitals.index(mine.node)] if sets else None

@@ -1,0 +1,327 @@
+"""Governance requests: to join, to leave, to change a key, to roll back a model.
+
+A hospital signs its request for one slot and broadcasts it. The leader of that slot proposes it
+instead of a model. The hospital repeats the request in each slot until the coalition accepts or
+rejects it.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+from tclearn.config import notices as planned
+from tclearn.config.quorum_sets import quorum_sets_of
+from tclearn.config.recalls import robbed_hospitals
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.messages import Validated
+from tclearn.consensus.statements import REASON_SOUND
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PublicKey
+from tclearn.ledger.data_commitments import UNLEARNING, unlearning_target
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.block import Block, Core
+from tclearn.ledger.format.body import Body
+from tclearn.ledger.format.genesis import Member
+from tclearn.ledger.format.notice import (
+    SIGNED_WITH_NEW_KEY,
+    Action,
+    MembershipNotice,
+    Notice,
+    OpinionNotice,
+    QualityNotice,
+    RollBackNotice,
+    membership,
+)
+from tclearn.ledger.models import check_known_model
+from tclearn.ledger.state import ChainState
+
+from ...engine.payload import Effects, Post
+from ..bootstrap import Coalition
+from ..state.incarnation import Incarnation
+from ..wire.block_builder import refusal_of_change
+from ..wire.handlers import handles
+from ..wire.messages import AHEAD, Motion, NoticeMessage
+from .experts import Experts
+from .recalls import RecallDesk
+from .reviewing import reviewed
+from .rollback_check import RollbackCheck
+from .unlearning import unlearning_request
+
+OPPOSED: Final = "opposed"
+"""Reason of a verdict on a notice that this hospital votes against."""
+NO_LOSS: Final = "no-loss"
+"""Reason of a verdict on a rollback from a model that this hospital finds good."""
+UNCONFIRMED: Final = "unconfirmed"
+"""Reason of a verdict on a recall that this hospital can neither confirm nor trust."""
+UNHEARD: Final = "unheard"
+"""Reason of a verdict on a new key that its hospital has not announced outside the ledger."""
+
+About = tuple[str, NodeId]
+"""The kind of a notice, and its author."""
+
+
+def about(notice: Notice) -> About | None:
+    """The kind and author of a notice; None for quarantines and evidence."""
+    match notice:
+        case MembershipNotice(action=action, node=node) if action is not Action.QUARANTINE:
+            return action.value, node
+        case OpinionNotice(expert=expert):
+            return "opinion", expert
+        case RollBackNotice(author=author, reason=reason) if reason == UNLEARNING:
+            return "unlearn", author
+        case RollBackNotice(author=author, recall=recall):
+            return "roll-back" if recall is None else "recall", author
+        case QualityNotice(owner=owner):
+            return "quality", owner
+        case _:
+            return None
+
+
+class NoticePool:
+    """The open requests of one hospital, and those that it has received."""
+
+    def __init__(self, mine: Incarnation) -> None:
+        """Start with the scenario's requests that the ledger has not settled."""
+        node, shared = mine.node, mine.shared
+        self._node = node
+        self._mine = mine
+        self._past = RollbackCheck(mine)
+        self._verifier = shared.verifier
+        self._told_keys = _told_keys(shared.scenario, shared.coalition)
+        ordered = sorted(shared.scenario.notices, key=lambda each: each.from_round)
+        self._own = [each for each in ordered if each.hospital == node]
+        losses = (each.from_round for each in self._own if isinstance(each, planned.Replace))
+        self._lost_from = next(losses, None)
+        self._opposed = {(each.kind, each.hospital) for each in ordered if node in each.against}
+        self._experts = Experts(mine)
+        self._asked: dict[int, dict[tuple[NodeId, About], NoticeMessage]] = {}
+        self._review_periods: dict[int, dict[NodeId, int]] = {}
+        """By slot and owner, the period in which the first review arrived."""
+        self._decided: dict[About, int] = {}
+        section = shared.scenario.recall
+        self.recalls = None if section is None else RecallDesk(mine, section)
+        """Its recalls, if hospitals examine accepted models."""
+        asks = bool(ordered) or section is not None
+        for block in mine.replica.blocks() if asks and mine.replica.state.height else ():
+            self.settle(block)
+
+    def settle(self, block: Block) -> None:
+        """Close the requests that the coalition has decided, whichever way."""
+        body = block.core.body
+        if self.recalls is not None:
+            self.recalls.settle(block.core)
+        found = about(body) if isinstance(body, Notice) else None
+        if found is None or self._is_unheard(body):
+            return
+        self._decided[found] = block.core.height
+        kind, author = found
+        if author == self._node:
+            settled = next((each for each in self._own if each.kind == kind), None)
+            if isinstance(body, OpinionNotice):
+                self._experts.settle(body)
+            if not (isinstance(settled, planned.Opinion) and settled.answers):  # it has more rows
+                self._own = [each for each in self._own if each is not settled]
+
+    def has_lost_key(self, state: ChainState) -> bool:
+        """Whether this hospital has lost its first key by now."""
+        return self._lost_from is not None and state.round_count + 1 >= self._lost_from
+
+    def _is_unheard(self, body: Body) -> bool:
+        """Whether a request brings a key that was not announced outside the ledger."""
+        if not isinstance(body, MembershipNotice) or body.action not in SIGNED_WITH_NEW_KEY:
+            return False
+        told = self._told_keys.get(body.node, ())
+        return body.member is None or body.member.voting_key not in told
+
+    def ask(self) -> Effects:
+        """Send the due requests, for the slot after the one that opens."""
+        mine, state = self._mine, self._mine.replica.state
+        examining = () if self.recalls is None else self.recalls.examine(state)
+        notice = next(filter(None, self._requests(state)), None)
+        if notice is None:
+            return examining
+        first = state.height + AHEAD
+        # Where updates are hidden, every other slot has no place for it.
+        messages = self._signed(notice, range(first, first + 1 + state.genesis.masks))
+        for message in messages:
+            self.keep(mine.config.instance, message)
+        return (*examining, *(Post(mine.config.peers, each, mine.signing) for each in messages))
+
+    def _requests(self, state: ChainState) -> Iterator[Notice | None]:
+        """The most urgent comes first. Without a valid key, a hospital can ask only for one."""
+        if self.recalls is not None and self._mine.decides:
+            yield self.recalls.request(state)
+        due = [each for each in self._own if each.from_round <= state.round_count + 1]
+        for each in sorted(due, key=lambda each: not isinstance(each, planned.Replace)):
+            yield self._notice(each, state)
+
+    def _signed(self, notice: Notice, turns: Iterable[int]) -> Sequence[NoticeMessage]:
+        """Sign a notice for some slots, except those for which another one is signed."""
+        seals = ((turn, self._mine.signer.sign_notice(turn, notice)) for turn in turns)
+        return [NoticeMessage(turn, notice, seal) for turn, seal in seals if seal is not None]
+
+    @handles(NoticeMessage)
+    def keep(self, _: str, message: NoticeMessage) -> Effects:
+        """Keep a request until its slot: one notice of each kind per author.
+
+        The author's key in that slot counts, and the blocks until then may change it. No request is
+        therefore refused for its signature here. A request that the currently known key did not
+        sign gives way to any later one, so a forgery cannot displace a genuine request.
+        """
+        state = self._mine.replica.state
+        self._asked = {slot: kept for slot, kept in self._asked.items() if slot > state.height}
+        said, author = about(message.notice), message.seal.node
+        known = state.members.nodes.keys() | self._told_keys.keys()
+        # Reviews are asked for one member after the other, by who may be a block ahead.
+        near = 0 < message.turn - state.height <= AHEAD + len(known)
+        if said is None or not near or not {author, said[1]} <= known:
+            return ()
+        if self._is_unheard(message.notice):
+            return ()
+        if state.reviews is not None and isinstance(message.notice, QualityNotice):
+            periods = self._review_periods
+            self._review_periods = {slot: periods[slot] for slot in periods if slot > state.height}
+            owners = self._review_periods.setdefault(message.turn, {})
+            owners.setdefault(message.notice.owner, state.reviews.period)
+        kept = self._asked.setdefault(message.turn, {})
+        held = kept.get((author, said))
+        if held is None or not self._is_signed(held, state):
+            kept[author, said] = message
+        return ()
+
+    def next_motion(self, state: ChainState) -> Motion | None:
+        """The request to propose in the slot that opens; reviews of data come last."""
+        sound = [
+            each
+            for each in self._asked.get(state.height + 1, {}).values()
+            if self._is_open(each, state) and self._is_signed(each, state)
+        ]
+        # A recall that all can check goes before one that needs trust, and before other requests.
+        for each in sorted(sound, key=lambda each: not _is_checkable_recall(each.notice)):
+            if not isinstance(each.notice, QualityNotice):
+                return each.notice, b"", (each.seal,)
+        periods = self._review_periods.get(state.height + 1, {})
+        current = state.reviews and state.reviews.period
+        return reviewed(sound, state, {node for node in periods if periods[node] != current})
+
+    def _is_signed(self, message: NoticeMessage, state: ChainState) -> bool:
+        """Whether its author signed it with the key that it has in the slot after a chain."""
+        seals = (message.seal,)
+        try:
+            self._verifier.check_notice(message.notice, message.turn, seals, state.members)
+        except SignatureError:
+            return False
+        return True
+
+    def _is_open(self, message: NoticeMessage, state: ChainState) -> bool:
+        """Whether it is possible now, and was not asked for before its author knew a decision."""
+        if _is_overtaken(message.notice, state):
+            return False
+        said = about(message.notice)
+        return said is not None and message.turn > self._decided.get(said, -AHEAD) + AHEAD
+
+    def judge(self, slot: int, name: Digest, core: Core, state: ChainState) -> Validated:
+        """This hospital's verdict on another's request."""
+        notice = core.body
+        if isinstance(notice, RollBackNotice) and notice.recall is not None:
+            basis = None if self.recalls is None else self.recalls.support(notice, state)
+            if basis is None:
+                return Validated(slot, name, accept=False, reason=UNCONFIRMED, scores=())
+            return Validated(slot, name, accept=True, reason=REASON_SOUND, scores=((basis, 1),))
+        reason = refusal_of_change(state, core)
+        needs_loss = unlearning_target(state.holdings, notice) is None
+        if (
+            isinstance(notice, RollBackNotice)
+            and needs_loss
+            and not self._past.is_loss_after(notice, state)
+        ):
+            reason = NO_LOSS
+        if self._is_unheard(notice):
+            reason = reason or UNHEARD
+        if isinstance(notice, Notice) and about(notice) in self._opposed:
+            reason = reason or OPPOSED
+        return Validated(slot, name, not reason, reason or REASON_SOUND, ())
+
+    def _notice(self, asked: planned.Notice, state: ChainState) -> Notice | None:
+        """The notice for a request of the scenario; None if it is not possible yet."""
+        node, reason, signer = self._node, asked.reason, self._mine.signer
+        match asked:
+            case planned.Join():
+                keys = Member(node, signer.key, self._mine.cosigner.key)
+                notice = membership(Action.JOIN, node, reason, keys, _trust_after(asked, state))
+                return replace(notice, remaining=self._mine.learner.train_count)
+            case planned.Rotate():
+                keys = Member(node, signer.next_key, self._mine.cosigner.key)
+                return membership(Action.ROTATE, node, reason, keys)
+            case planned.Replace():
+                keys = Member(node, signer.key, self._mine.cosigner.key)
+                return membership(Action.REPLACE, node, reason, keys)
+            case planned.Leave() | planned.Trust():
+                action = Action(asked.kind)
+                return membership(action, node, reason, None, _trust_after(asked, state))
+            case planned.Return():
+                found = node in state.quarantined
+                return membership(Action.RETURN, node, reason) if found else None
+            case planned.Withdraw(fraction_ppm=fraction):
+                count, subject = self._mine.learner.without(fraction)
+                if count == 0:
+                    return None  # who has nothing to learn from leaves
+                notice = MembershipNotice(Action.WITHDRAW, node, subject, reason)
+                return replace(notice, remaining=count)
+            case planned.Unlearn():
+                return unlearning_request(asked, self._mine)
+            case planned.RollBack():
+                good = self._past.last_good(state)
+                if good is None:
+                    return None
+                return RollBackNotice(node, good.height, good.model.tensors, reason)
+            case planned.Opinion():
+                return self._experts.opinion(asked, state)
+
+
+def _is_overtaken(notice: Notice, state: ChainState) -> bool:
+    """Whether a rollback has withdrawn the model that a notice is about since it was signed."""
+    if isinstance(notice, RollBackNotice) and notice.reason == UNLEARNING:
+        return unlearning_target(state.holdings, notice) is None
+    if isinstance(notice, OpinionNotice | RollBackNotice):
+        try:
+            check_known_model(state.models, notice)
+        except Violation:
+            return True
+    return False
+
+
+def _is_checkable_recall(notice: Notice) -> bool:
+    recall = notice.recall if isinstance(notice, RollBackNotice) else None
+    return recall is not None and recall.ground.is_checkable
+
+
+def _trust_after(asked: planned.Changing, state: ChainState) -> planned.QuorumSets | None:
+    """The quorum sets after a change that declares some; other members keep theirs."""
+    if not asked.quorum_sets:
+        return None
+    members, before = sorted(_members_after(asked, state)), state.members.quorum_sets
+    kept = {each: before[each] for each in members if each in before}
+    return kept | quorum_sets_of(asked.quorum_sets, members)
+
+
+def _members_after(asked: planned.Changing, state: ChainState) -> Iterator[NodeId]:
+    yield from (each for each in state.members.nodes if each != asked.hospital)
+    if not isinstance(asked, planned.Leave):
+        yield asked.hospital
+
+
+def _told_keys(scenario: Scenario, coalition: Coalition) -> Mapping[NodeId, tuple[PublicKey, ...]]:
+    """The keys announced outside the ledger: all of a joining hospital, and replacements."""
+    told = {
+        node: tuple(key.public_key for key in coalition.later_keys[node])
+        for node in robbed_hospitals(scenario.faults)
+    }
+    for each in scenario.notices:
+        if isinstance(each, planned.Join | planned.Replace):
+            first = (coalition.keys[each.hospital],) if isinstance(each, planned.Join) else ()
+            keys = (*first, *coalition.later_keys.get(each.hospital, ()))
+            told[each.hospital] = tuple(key.public_key for key in keys)
+    return told

@@ -1,0 +1,173 @@
+"""Recalls: a hospital examines the accepted models, requests a rollback, and judges requests.
+
+No decision here reads the scenario's faults, except that an attacker does not report itself.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from tclearn.config.notices import REASON_MAX
+from tclearn.config.recalls import RecallSection
+from tclearn.fl.attack import Target
+from tclearn.fl.backdoor_detection import implausible_triggers
+from tclearn.ledger.data_commitments import UNLEARNING
+from tclearn.ledger.format.block import Core, RecordType
+from tclearn.ledger.format.candidate import EndCandidate
+from tclearn.ledger.format.notice import Notice, RollBackNotice
+from tclearn.ledger.format.recall import CHECKED, TRUSTED, RecallEvidence, RecallGround
+from tclearn.ledger.state import ChainState
+
+from ...engine.payload import Compute, Effects, Work
+from ..learning.triggers import fits, target_of, trigger_of
+from ..state.incarnation import Incarnation
+from .examination import Examination, Harm
+from .key_watch import KeyWatch
+
+_ENDS_REFUSED_MAX: Final = 3
+"""How often the end of the ledger is refused for a recall that no leader proposes."""
+
+
+class RecallDesk:
+    """The recalls of one hospital."""
+
+    def __init__(self, mine: Incarnation, section: RecallSection) -> None:
+        self._mine = mine
+        self._section = section
+        self._keys = KeyWatch(mine)
+        targets = mine.shared.coalition.reported
+        self._reports = [
+            (report.from_round, target_of(trigger_of(target, 0)))  # rounded as on the ledger
+            for report, target in zip(section.reported, targets, strict=True)
+            if not report.to or mine.node in report.to
+        ]
+        self._found: Harm | None = None
+        self._examined_round: int | None = None
+        self._alarmed = False
+        self._refused: set[tuple[RecallGround, int]] = set()
+        self._refused_end_count = 0
+
+    def settle(self, core: Core) -> None:
+        """Process a new block."""
+        self._keys.settle(core)
+        match core.type, core.body:
+            case RecordType.ROLL_BACK, _:
+                self._found, self._alarmed = None, False
+            case _, RollBackNotice(recall=RecallEvidence(ground=ground)) as notice:
+                if notice.author == self._mine.node:
+                    self._found, self._alarmed = None, False
+                    self._refused.add((ground, notice.height))
+            case RecordType.REJECTED, EndCandidate():
+                self._refused_end_count += 1
+            case _:
+                pass
+
+    # As the author
+
+    def examine(self, state: ChainState) -> Effects:
+        """Examine the current model if that is due, and after a restart; return the time for it."""
+        mine, count, slot = self._mine, state.round_count, state.height + 1
+        due = count % self._section.every == 0 or count >= state.genesis.round_count
+        # An open finding is renewed, because voters repeat it on their newest G.
+        due = due or self._examined_round is None or self._found is not None
+        if not due or count == self._examined_round or not mine.decides:
+            return ()
+        self._examined_round, self._found = count, None
+        if mine.learner.attacks(slot) or len(state.models) == 1:
+            return ()
+        examination = Examination(mine, self._section, state.models)
+        self._found = next(filter(self._is_new, self._findings(examination, state)), None)
+        needed_us = mine.shared.coalition.costs.validate_us(examination.sample_count)
+        return (Compute({Work.VALIDATE: needed_us}, "examined", slot),)
+
+    def _findings(self, examination: Examination, state: ChainState) -> Iterator[Harm | None]:
+        """Checkable findings come first. A broken model also obeys triggers, so harm leads."""
+        if "harm" in self._section.watch:
+            yield examination.global_harm()
+        yield from map(examination.backdoor, self._suspected(state))
+        if "harm" in self._section.watch:
+            yield examination.local_harm()
+
+    def _suspected(self, state: ChainState) -> list[Target]:
+        """The triggers that this hospital would call a backdoor."""
+        reported = [target for since, target in self._reports if since <= state.round_count + 1]
+        if "backdoor" not in self._section.watch:
+            return reported
+        return reported + implausible_triggers(self._mine.learner.plan.global_set)
+
+    def _is_new(self, harm: Harm | None) -> bool:
+        return harm is not None and (harm.evidence.ground, harm.good.height) not in self._refused
+
+    def request(self, state: ChainState) -> Notice | None:
+        """This hospital's request for a new key or a recall, if it has one."""
+        if (replacement := self._keys.replacement()) is not None:
+            self._alarm(RecallGround.LEAKED_KEY, state)
+            return replacement
+        harm = next(filter(self._is_new, (self._keys.harm(state.models), self._found)), None)
+        if harm is None:
+            return None
+        self._alarm(harm.evidence.ground, state)
+        good, reason = harm.good, self._reason(harm.evidence)
+        return RollBackNotice(
+            self._mine.node, good.height, good.model.tensors, reason, recall=harm.evidence
+        )
+
+    def _alarm(self, ground: RecallGround, state: ChainState) -> None:
+        if not self._alarmed:
+            self._mine.note("alarm", ground=ground.value, height=state.height)
+        self._alarmed = True
+
+    def _reason(self, evidence: RecallEvidence) -> str:
+        if evidence.trigger is None:
+            return f"the model {_REASONS[evidence.ground]}"
+        cohort, target = self._mine.shared.coalition.cohort, target_of(evidence.trigger)
+        values = ", ".join(f"{cohort.feature_names[at]} = {each:g}" for at, each in target.trigger)
+        reason = f"the model answers {cohort.class_names[target.label]} when {values}"
+        return reason.encode()[:REASON_MAX].decode(errors="ignore")
+
+    @property
+    def delays_end(self) -> bool:
+        """Whether this hospital refuses to end the ledger, because its recall is undecided."""
+        return self._found is not None and self._refused_end_count < _ENDS_REFUSED_MAX
+
+    @property
+    def fallback_height(self) -> int | None:
+        """The last good model, while this hospital's finding is undecided."""
+        return None if self._found is None else self._found.good.height
+
+    # As a voter
+
+    def support(self, notice: RollBackNotice, state: ChainState) -> str | None:
+        """The basis on which this hospital votes for a recall; None if it votes against."""
+        evidence = notice.recall
+        if evidence is None or notice.reason == UNLEARNING:  # that reason selects other rules
+            return None
+        models = tuple(each for each in state.models if each.height <= evidence.tested)
+        examination = Examination(self._mine, self._section, models)
+        on_trust = TRUSTED if notice.author in self._section.trust else None
+        match evidence.ground:
+            case RecallGround.BACKDOOR:
+                trigger = evidence.trigger
+                if trigger is None or not fits(self._mine.learner.plan, trigger):
+                    return None
+                if not _is_same(examination.backdoor(target_of(trigger)), notice):
+                    return None
+                # Clean models obey some inputs, too: the effect alone does not prove a backdoor.
+                return CHECKED if target_of(trigger) in self._suspected(state) else on_trust
+            case RecallGround.GLOBAL_HARM:
+                return CHECKED if _is_same(examination.global_harm(), notice) else None
+            case RecallGround.LOCAL_HARM:
+                return CHECKED if examination.confirms_harm(notice.height) else on_trust
+            case RecallGround.LEAKED_KEY:
+                disowns = self._keys.may_disown(notice.author, evidence.tested)
+                return TRUSTED if disowns and models[-2].height == notice.height else None
+
+
+_REASONS: Final = {
+    RecallGround.GLOBAL_HARM: "is less accurate on G than an earlier model",
+    RecallGround.LOCAL_HARM: "is less accurate on our patients than an earlier model",
+    RecallGround.LEAKED_KEY: "contains an update that was forged with our former key",
+}
+
+
+def _is_same(harm: Harm | None, notice: RollBackNotice) -> bool:
+    return harm is not None and (harm.good.height, harm.evidence) == (notice.height, notice.recall)

@@ -1,0 +1,148 @@
+"""Peer review of data: an owner shows a block, and the reviewers that are drawn sign a score.
+
+The owner sends sums to all members, or images to its reviewers. The leader of the slot for which
+the scores are signed puts them to the vote as one notice (`notices`). `ledger.reviewing` draws
+the reviewers, and applies the result.
+"""
+
+from collections.abc import Sequence, Set
+from dataclasses import asdict, replace
+
+from tclearn.config.faults import hospital_of
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.data.review_sums import BlockSums, defects, image_sums, is_well_formed, table_sums
+from tclearn.ledger.format.notice import MILLION, QualityNotice
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.state import ChainState
+
+from ...engine.payload import Effect, Effects, Post
+from ..state.incarnation import Incarnation
+from ..wire.handlers import Handler, handles
+from ..wire.messages import AHEAD, Motion, NoticeMessage, ReviewRequest, ReviewSums
+
+
+class Reviewing:
+    """One hospital's part in the review of data."""
+
+    def __init__(self, mine: Incarnation, keep: Handler) -> None:
+        """Take `keep`, the handler of notices, for this hospital's own reviews."""
+        self._node = mine.node
+        self._mine = mine
+        self._keep = keep
+        self._turn = 0
+        self._sums: dict[NodeId, BlockSums] = {}
+        self._waiting: dict[NodeId, ReviewSums] = {}
+        self._awaits_all = True
+
+    def ask(self) -> Effects:
+        """In a new slot, stop waiting for missing sums, and show this hospital's block if due."""
+        return (*self._review_waiting(), *self._show())
+
+    def _show(self) -> Effects:
+        mine, state = self._mine, self._mine.replica.state
+        reviews, nodes, section = state.reviews, state.members.nodes, mine.shared.scenario.review
+        ends = state.round_count >= state.genesis.round_count
+        if reviews is None or section is None or ends or self._turn > state.height:
+            return ()
+        due = sorted(nodes.keys() - reviews.done)
+        if self._node not in due:
+            return ()
+        self._turn = state.height + AHEAD + due.index(self._node)  # one block in a slot
+        samples, data = mine.learner.under_review(state.height + 1)
+        are_images = mine.shared.coalition.cohort.image_shape
+        if are_images and section.images == "records":
+            drawn = mine.config.instances_of(*reviews.reviewers_of(self._node, nodes))
+            images = samples.features.astype("<f4").tobytes()
+            return (Post(drawn, ReviewRequest(self._turn, self._node, images, data)),)
+        global_set = mine.learner.plan.global_set
+        sums = image_sums(samples) if are_images else table_sums(samples, global_set)
+        self._sums[self._node] = sums
+        others = mine.config.instances_of(*(each for each in nodes if each != self._node))
+        return (Post(others, ReviewSums(self._turn, self._node, sums, data)),)
+
+    @handles(ReviewRequest)
+    def _review_images(self, sender: str, request: ReviewRequest) -> Effects:
+        if hospital_of(sender) != request.owner or not self._is_drawn(request.owner):
+            return ()
+        score = self._mine.learner.quality(request.images, request.owner, request.turn)
+        return self._publish(request, score)
+
+    @handles(ReviewSums)
+    def _receive_sums(self, sender: str, request: ReviewSums) -> Effects:
+        """The first reviews wait for the sums of all members, against which drift is measured."""
+        owner, members = request.owner, self._mine.replica.state.members.nodes
+        if hospital_of(sender) != owner or owner not in members:
+            return ()
+        if not is_well_formed(request.sums, self._mine.learner.model.input_count):
+            return self._publish(request, 0) if self._is_drawn(owner) else ()
+        self._sums[owner], self._waiting[owner] = request.sums, request
+        waits = self._awaits_all and members.keys() - self._sums.keys() - {self._node}
+        return () if waits else self._review_waiting()
+
+    def _review_waiting(self) -> Effects:
+        waiting, self._waiting = self._waiting, {}
+        self._awaits_all = self._awaits_all and not waiting
+        effects: list[Effect] = []
+        for owner in filter(self._may_be_drawn, sorted(waiting)):
+            members = self._mine.replica.state.members.nodes.keys() - {owner}
+            others = [sums for node, sums in self._sums.items() if node in members]
+            found = defects(waiting[owner].sums, others, self._mine.learner.plan.global_set)
+            parts = {name: int(share * MILLION) for name, share in asdict(found).items()}
+            self._mine.note("review", owner=owner, **parts)
+            effects += self._publish(waiting[owner], int(found.score * MILLION))
+        return effects
+
+    def _may_be_drawn(self, owner: NodeId) -> bool:
+        """If the next round ends the period, a new draw may apply by the time of the vote."""
+        state = self._mine.replica.state
+        if state.reviews is None or (state.round_count + 1) % state.reviews.rule.every:
+            return self._is_drawn(owner)
+        return state.reviews.rule.may_review(self._node, owner)
+
+    def _is_drawn(self, owner: NodeId) -> bool:
+        state = self._mine.replica.state
+        reviews, members = state.reviews, state.members.nodes
+        return reviews is not None and self._node in reviews.reviewers_of(owner, members)
+
+    def _publish(self, request: ReviewRequest | ReviewSums, score: int) -> Effects:
+        """Sign a score and broadcast it, once for an owner and a slot."""
+        mine = self._mine
+        notice = QualityNotice(request.owner, request.data, ((self._node, score),))
+        seal = mine.signer.sign_notice(request.turn, notice)
+        if seal is None:
+            return ()
+        review = NoticeMessage(request.turn, notice, seal)
+        self._keep(mine.config.instance, review)
+        return (Post(mine.config.peers, review, mine.signing),)
+
+
+def reviewed(
+    said: Sequence[NoticeMessage], state: ChainState, outdated: Set[NodeId]
+) -> Motion | None:
+    """All reviews of one block of data as one notice; None if none is due.
+
+    The owners in `outdated` showed their block before the current draw. If most of their reviewers
+    are missing for that reason, they show it again instead of failing.
+    """
+    reviews = state.reviews
+    if reviews is None:
+        return None
+    scores: dict[NodeId, tuple[int, NodeSeal]] = {}
+    first: QualityNotice | None = None
+    for each in said:
+        notice = each.notice
+        if not isinstance(notice, QualityNotice) or notice.owner in reviews.done:
+            continue
+        first = first or notice
+        drawn = reviews.reviewers_of(notice.owner, state.members.nodes)
+        ((node, score),) = notice.reviews  # by one, whose signature was checked
+        if node in drawn and (notice.owner, notice.data) == (first.owner, first.data):
+            scores[node] = score, each.seal
+    if first is None or not scores:
+        return None
+    drawn = reviews.reviewers_of(first.owner, state.members.nodes)
+    if first.owner in outdated and len(scores) <= len(drawn) // 2:
+        return None
+    found = sorted(scores.items())
+    said_of_it = tuple((node, score) for node, (score, _) in found)
+    return replace(first, reviews=said_of_it), b"", tuple(seal for _, (_, seal) in found)

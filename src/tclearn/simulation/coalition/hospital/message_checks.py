@@ -1,0 +1,224 @@
+"""The checks of updates and proposals on arrival, before anything is validated or voted on."""
+
+from collections.abc import Sequence
+
+from tclearn.consensus.statements import Proposal
+from tclearn.crypto.digest import sha256
+from tclearn.fl.update import update_digest_of
+from tclearn.ledger.data_commitments import check_data_statement
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.evidence.verify import check_exhibit
+from tclearn.ledger.format.block import Core
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate, check_pledge
+from tclearn.ledger.format.norm import (
+    NormRule,
+    check_committed,
+    check_direction,
+    check_short_count,
+    check_total,
+)
+from tclearn.ledger.format.notice import EvidenceNotice, Notice
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.reputation import check_row_counts
+from tclearn.ledger.secure_aggregation.masking import check_masked_sum
+from tclearn.ledger.secure_aggregation.messages import CollectionFiles
+from tclearn.ledger.state import ChainState, epoch_of
+
+from ..state.slot import Slot
+from ..wire.block_builder import check_draft
+from ..wire.messages import (
+    Draft,
+    StatementMessage,
+    UpdateMessage,
+)
+from ..wire.verifier import Verifier
+
+
+def check_update(slot: Slot, message: UpdateMessage) -> None:
+    """Check an update's signature and entry; `Aggregation.check` checks its content.
+
+    Raises:
+        SignatureError: Its author did not sign it.
+        Violation: It has another base, an excluded author or too many rows.
+    """
+    state, entry = slot.state, message.entry
+    slot.verifier.check_update(state, message.base, entry, message.signature)
+    if message.base != state.model.tensors:
+        expected = f"the accepted model {state.model.tensors.hex()}"
+        raise Violation("BAD_BASE", expected, message.base.hex())
+    if entry.author in state.excluded:
+        raise Violation("BAD_AUTHOR", "an author who is not excluded", entry.author)
+    _check_row_count(slot, message)
+
+
+def _check_row_count(slot: Slot, message: UpdateMessage) -> None:
+    """Refuse more rows than have consent; accuse the author of more than it committed to.
+
+    Patients may have withdrawn their consent after the author signed, so that is no evidence.
+    """
+    entry, committed = message.entry, slot.state.genesis.row_counts
+    if entry.author in committed and entry.sample_count > committed[entry.author]:
+        slot.accuse_of_update(message)
+    check_row_counts(slot.state.consented, [entry])
+    check_data_statement(slot.state.holdings, entry)
+
+
+def _accuse_of_false_counts(slot: Slot, draft: Draft) -> None:
+    """Find the author whose signed row count made a draft invalid."""
+    candidate = draft.candidate
+    if isinstance(candidate, ModelCandidate | CollectionCandidate):
+        for entry, seal in zip(candidate.updates, draft.attestations, strict=False):
+            slot.verifier.check_update(slot.state, candidate.base, entry, seal.signature)
+            shown = UpdateMessage(slot.number, candidate.base, entry, b"", seal.signature)
+            _check_row_count(slot, shown)
+
+
+def received_draft(slot: Slot, message: StatementMessage, proposal: Proposal) -> Draft:
+    """A proposal's draft, if it follows this chain and its leader signed it.
+
+    Every recorded candidate must be auditable, accepted or not. The files of models and evidence,
+    and the authors' signatures, are therefore checked before validation. A model from masked
+    updates is checked against the files of their collection.
+
+    Raises:
+        SignatureError: When an author did not sign.
+        Violation: Naming the rule that it breaks.
+    """
+    state, verifier, sender = slot.state, slot.verifier, message.signed.node
+    if sender != state.leader:
+        raise Violation("BAD_PROPOSER", f"{state.leader}, who leads the slot", sender)
+    try:
+        sound = check_draft(proposal, message.draft, sender, state, slot.now())
+    except Violation as violation:
+        if violation.code == "BAD_CONSENT" and message.draft is not None:
+            _accuse_of_false_counts(slot, message.draft)
+        raise
+    candidate = sound.candidate
+    if isinstance(candidate, ModelCandidate | CollectionCandidate):
+        _check_attestations(slot, candidate, sound.attestations)
+        _check_submitted(slot, sound)
+        files = (sound.total, *sound.proofs, *sound.pledges)
+        collected = slot.mine.replica.collection_files()
+        try:
+            check_proofs(sound.core, files, state, verifier, collected)
+        except Violation:
+            _accuse_of_false_proofs(slot, candidate, sound)
+            raise
+    elif isinstance(candidate, EvidenceNotice):
+        check_exhibit(sound.file, candidate, slot.mine.shared.coalition.genesis, state.memberships)
+    elif isinstance(candidate, Notice):
+        verifier.check_notice(candidate, proposal.slot, sound.attestations, state.members)
+    return sound
+
+
+def _check_submitted(slot: Slot, draft: Draft) -> None:
+    """Check that the updates attached by a leader are signed by their authors, each once.
+
+    Raises:
+        SignatureError: One was not signed.
+        Violation: One is another, or has an author who is excluded or stands there twice.
+    """
+    state, authors = slot.state, [each.entry.author for each in draft.submitted]
+    if authors != sorted(set(authors) - state.excluded):
+        raise Violation("BAD_AUTHOR", "one update of each author, sorted", ", ".join(authors))
+    for shown in draft.submitted:
+        entry = shown.entry
+        slot.verifier.check_update(state, state.model.tensors, entry, shown.signature)
+        _check_row_count(slot, shown)
+        found = update_digest_of(entry.author, entry.sample_count, shown.delta)
+        if found != entry.update:
+            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", found.hex())
+
+
+def _check_attestations(
+    slot: Slot, candidate: ModelCandidate | CollectionCandidate, seals: tuple[NodeSeal, ...]
+) -> None:
+    if isinstance(candidate, ModelCandidate) and candidate.collection is not None:
+        return  # they signed for the collection
+    if [seal.node for seal in seals] != [entry.author for entry in candidate.updates]:
+        raise Violation("BAD_UPDATE", "a signature of each author", "others")
+    for entry, seal in zip(candidate.updates, seals, strict=True):
+        slot.verifier.check_update(slot.state, candidate.base, entry, seal.signature)
+
+
+def check_proofs(
+    core: Core,
+    files: Sequence[bytes],
+    state: ChainState,
+    verifier: Verifier,
+    collected: CollectionFiles | None = None,
+) -> None:
+    """Check the proofs of a candidate's updates, and that its total opens their commitments.
+
+    `files` are the total and the proof files, in the order of the updates. For a collection they
+    are the masked sum, the proof files and the pledges. `collected` has the files of the collection
+    in the block before.
+
+    Raises:
+        Violation: ``BAD_PROOF_FILE``, ``BAD_PROOF`` or ``BAD_TOTAL``.
+    """
+    candidate, rule = core.body, state.genesis.norm
+    if rule is None or not isinstance(candidate, ModelCandidate | CollectionCandidate):
+        return
+    if isinstance(candidate, CollectionCandidate):
+        _check_collection(core, candidate, files, rule, state, verifier)
+        return
+    if collected is not None:
+        if len(files) != 1 or sha256(files[0]) != candidate.total:
+            raise Violation("BAD_PROOF_FILE", "the total of the collection", "other files")
+        check_total(rule, collected.commitments, files[0])
+        check_short_count(rule, candidate.short_count, files[0])
+        return
+    if len(files) != 1 + len(candidate.updates) or sha256(files[0]) != candidate.total:
+        raise Violation("BAD_PROOF_FILE", "the total and a proof of each update", "other files")
+    total, *proofs = files
+    proven = [
+        verifier.check_proof(rule, entry, core.slot, core.prev, candidate.base, proof)
+        for entry, proof in zip(candidate.updates, proofs, strict=True)
+    ]
+    for entry, file in zip(candidate.updates, proven, strict=True):
+        check_committed(rule, entry, file)
+    check_total(rule, [file.commitment for file in proven], total)
+    check_short_count(rule, candidate.short_count, total)
+
+
+def _check_collection(
+    core: Core,
+    candidate: CollectionCandidate,
+    files: Sequence[bytes],
+    rule: NormRule,
+    state: ChainState,
+    verifier: Verifier,
+) -> None:
+    """Check the proofs and pledges of masked updates, and the form of their masked sum."""
+    count = len(candidate.updates)
+    if len(files) != 1 + 2 * count:
+        raise Violation("BAD_PROOF_FILE", "a masked sum, proofs and pledges", "other files")
+    check_masked_sum(rule, candidate, files[0])
+    members = epoch_of(state).said.members
+    hidden = zip(candidate.updates, files[1 : 1 + count], files[1 + count :], strict=True)
+    for entry, proof, pledge in hidden:
+        file = verifier.check_proof(rule, entry, core.slot, core.prev, candidate.base, proof)
+        check_direction(entry, file, candidate.direction)
+        check_pledge(entry, pledge, members)
+
+
+def _accuse_of_false_proofs(
+    slot: Slot, candidate: ModelCandidate | CollectionCandidate, draft: Draft
+) -> None:
+    """Find the authors whose signed proofs made a draft invalid."""
+    rule, base = slot.state.genesis.norm, candidate.base
+    if rule is None:
+        return
+    signed = zip(candidate.updates, draft.attestations, draft.proofs, strict=False)
+    for entry, seal, proof in signed:
+        try:
+            file = slot.verifier.check_proof(rule, entry, slot.number, slot.state.head, base, proof)
+            if isinstance(candidate, ModelCandidate):
+                check_committed(rule, entry, file)
+        except Violation as violation:
+            if violation.code == "BAD_PROOF":
+                slot.accuse_of_update(
+                    UpdateMessage(slot.number, base, entry, b"", seal.signature, proof)
+                )

@@ -1,0 +1,95 @@
+"""Read-only operation while a hospital cannot reach a quorum.
+
+A hospital whose slot takes too long probes its peers. If those that answer contain none of its
+quorums, it starts no training and makes no requests until they do. It still serves its ledger and a
+model, and still votes: safety never depends on this failure detector.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
+
+from ...engine.payload import Effects, Post, Wait
+from ..state.incarnation import Incarnation
+from ..wire.handlers import handles
+
+
+@dataclass(frozen=True, slots=True)
+class Ping(WireMessage):
+    """A probe, or the answer to one."""
+
+    is_answer: bool = False
+    """Whether it is the answer."""
+
+    slot = None
+    size_bytes = 16
+    purpose = Purpose.CATCH_UP
+    discloses = Disclosure.NOTHING
+
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()
+
+
+class Reachability:
+    """The failure detector of one hospital; idle without `protocol.read_only_after`."""
+
+    TIMER = "probe"
+
+    def __init__(
+        self, mine: Incarnation, served: Callable[[], int], resume: Callable[[], Effects]
+    ) -> None:
+        """Take `served`, the height of the model to use, and `resume`, which does deferred work."""
+        self.read_only = False
+        """Whether the last probe found no quorum."""
+        self._mine = mine
+        self._served = served
+        self._resume = resume
+        self._interval_us = mine.shared.scenario.protocol.read_only_after_us
+        self._probed = False
+        self._answered: set[NodeId] = set()
+
+    def open(self) -> Effects:
+        """Watch a new slot. A block alone ends nothing: one peer may have passed it on."""
+        self._probed = False
+        return self._probe() if self.read_only else self._wait()
+
+    def due(self) -> Effects:
+        """Evaluate the last probe, and send the next."""
+        if self._probed and not self._has_quorum() and not self.read_only:
+            self.read_only = True
+            self._mine.note("read-only", reachable=len(self._answered), serves=self._served())
+        return self._probe()
+
+    def close(self) -> None:
+        """Leave read-only operation, if the hospital is in it."""
+        if self.read_only:
+            self._mine.note("read-write", height=self._mine.replica.state.height)
+        self.read_only = False
+
+    def _probe(self) -> Effects:
+        self._probed, self._answered = True, {self._mine.node}
+        return (Post(self._mine.config.peers, Ping()), *self._wait())
+
+    def _wait(self) -> Effects:
+        if self._interval_us is None:
+            return ()
+        return (Wait(self._interval_us, self.TIMER, self._mine.replica.state.height + 1),)
+
+    @handles(Ping)
+    def _receive(self, sender: str, ping: Ping) -> Effects:
+        if not ping.is_answer:
+            return (Post((sender,), Ping(is_answer=True)),)
+        self._answered.add(NodeId(hospital_of(sender)))
+        if not self.read_only or not self._has_quorum():
+            return ()
+        self.close()
+        return self._resume()
+
+    def _has_quorum(self) -> bool:
+        quorum_sets = self._mine.replica.state.members.quorum_sets
+        return self._mine.node in greatest_quorum(self._answered, quorum_sets)

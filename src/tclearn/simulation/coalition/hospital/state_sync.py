@@ -1,0 +1,155 @@
+"""State sync: how a hospital that is behind, was down or is no member gets the blocks it lacks.
+
+A block from a peer is appended only if it would pass an audit of our replica: it follows our chain,
+its certificate satisfies our quorum set, its signatures verify, and its files match their digests.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger import chain
+from tclearn.ledger.errors import BlobError, Violation
+from tclearn.ledger.evidence.verify import check_exhibit
+from tclearn.ledger.format.block import Block, RecordType, decode_block, files_of
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.notice import EvidenceNotice
+from tclearn.ledger.membership import Membership
+from tclearn.ledger.seal_verification import SealContext, authority, check_seal
+from tclearn.ledger.signatures import SignatureCheck
+
+from ...engine.payload import Effect, Effects, Passed, Post, Refused, Synced, SyncRequest, Wait
+from ..state.incarnation import Incarnation
+from ..wire.handlers import handles
+from ..wire.messages import BLOCKS_MAX, MissedAnswer, StatementMessage
+from ..wire.verifier import Verifier
+from .message_checks import check_proofs
+
+READ_EVERY_US: Final = 250_000
+"""How often a non-member asks for new blocks, in simulated microseconds."""
+READ: Final = "read"
+"""The key of the timer for that."""
+
+
+class CatchUp:
+    """Serves blocks to peers, and checks and appends theirs."""
+
+    def __init__(
+        self, mine: Incarnation, append: Callable[[Block, Sequence[bytes]], Effects]
+    ) -> None:
+        self._mine = mine
+        self._append = append
+        self._polling = False
+        self._poll_count = 0
+
+    def answer(
+        self, request: SyncRequest, statements: tuple[StatementMessage, ...]
+    ) -> MissedAnswer | None:
+        """The blocks that a peer lacks, and statements of the open slot; None if a file is lost."""
+        mine, replica, state = self._mine, self._mine.replica, self._mine.replica.state
+        wanted = request.everything and request.open_slot <= state.height
+        height = max(0, request.open_slot - 1)
+        try:
+            blocks = tuple(replica.blocks_after(height, BLOCKS_MAX)) if wanted else ()
+        except BlobError as error:
+            mine.note("refuse", **{"from": request.node, "reason": str(error)})
+            return None
+        secret = mine.shared.scenario.seals_files
+        if secret and request.node not in state.members.nodes:
+            without_files = tuple((payload, ()) for payload, _ in blocks)
+            return MissedAnswer(mine.node, state.height, without_files, ())
+        joined = request.node not in state.trust_at(request.open_slot - 1).nodes
+        model = replica.model if secret and joined else b""
+        return MissedAnswer(mine.node, state.height, blocks, statements, model)
+
+    @handles(MissedAnswer)
+    def _adopt(self, _: str, answer: MissedAnswer) -> Iterator[Effect]:
+        """Append blocks up to the first invalid one, then process the statements."""
+        replica = self._mine.replica
+        before = replica.state.height
+        if answer.model:
+            replica.blobs.put(answer.model)
+        try:
+            for block, files in self._valid_blocks(answer):
+                yield from self._append(block, files)
+        except (SignatureError, Violation) as error:
+            yield Refused(answer.node, str(error))
+        moved = replica.state.height > before
+        if moved:
+            self._mine.note("catch-up", height=replica.state.height, by=answer.node)
+        yield Synced(answer.height + 1, moved=moved)
+        yield from map(Passed, answer.statements)
+
+    def _valid_blocks(self, answer: MissedAnswer) -> Iterator[tuple[Block, tuple[bytes, ...]]]:
+        """Yield new blocks with their files; the caller appends each before it takes the next."""
+        node, replica, shared = self._mine.node, self._mine.replica, self._mine.shared
+        if len(answer.blocks) > BLOCKS_MAX:
+            raise Violation("TOO_MANY", f"at most {BLOCKS_MAX} blocks", str(len(answer.blocks)))
+        for payload, files in answer.blocks:
+            block, value = decode_block(payload)
+            state = replica.state
+            if block.core.height <= state.height:
+                continue
+            chain.extend(state, block, value)
+            _check_seal(block, value, authority(state, node), state.leader, shared.verifier)
+            if shared.scenario.seals_files and node not in state.members.nodes:
+                yield block, ()  # a non-member gets no files
+                continue
+            check_files(block, files, shared.coalition.genesis, state.memberships)
+            proven = files[1:] if isinstance(block.core.body, ModelCandidate) else files
+            check_proofs(block.core, proven, state, shared.verifier, replica.collection_files())
+            yield block, files
+
+    # While this hospital is no member, or has lost its key
+
+    def poll_later(self) -> Effects:
+        """Set the timer for the next `poll`, unless it runs already."""
+        if self._polling:
+            return ()
+        self._polling = True
+        return (Wait(READ_EVERY_US, READ, None),)
+
+    def poll(self) -> Effects:
+        """Ask the members in turn for new blocks, until this hospital votes again."""
+        mine, state = self._mine, self._mine.replica.state
+        self._polling = False
+        if mine.decides:
+            return ()
+        members = mine.config.instances_of(*state.members.nodes)
+        self._poll_count += 1
+        request = SyncRequest(mine.node, state.height + 1, everything=True)
+        return (Post((members[self._poll_count % len(members)],), request), *self.poll_later())
+
+
+def check_files(
+    block: Block, files: Sequence[bytes], genesis: Block, history: Sequence[Membership] = ()
+) -> None:
+    """Check that files are those that a block names, and that evidence is valid.
+
+    Raises:
+        Violation: ``BAD_FILE``, or as `check_exhibit`.
+    """
+    expected, found = files_of(block), tuple(map(sha256, files))
+    if expected != found:
+        raise Violation("BAD_FILE", _names(expected), _names(found))
+    notice = block.core.body
+    if block.core.type is RecordType.EVIDENCE and isinstance(notice, EvidenceNotice):
+        # A seal names it, and nobody has signed that.
+        check_exhibit(files[0], notice, genesis, history)
+
+
+def _check_seal(
+    block: Block, value: Digest, known: SealContext, leader: NodeId, verifier: Verifier
+) -> None:
+    for each in check_seal(block, value, known, leader):
+        match each:
+            case Violation():
+                raise each
+            case SignatureCheck():
+                verifier.check_fields(each.key, each.label, each.fields, each.signature)
+
+
+def _names(digests: Sequence[Digest]) -> str:
+    return ", ".join(f"the file {digest.hex()}" for digest in digests) or "no file"

@@ -1,0 +1,167 @@
+"""The signed statements of one slot: put into messages, and checked before the node gets them.
+
+An equivocating leader can send each half of the coalition a different proposal, so that no hospital
+holds both. Verdicts reach all, however. A hospital that receives a verdict on an unknown candidate
+sends its own copy of the leader's proposal to the author, who then has the evidence.
+"""
+
+from collections.abc import Iterator
+
+from tclearn.consensus.messages import Recall, Receive
+from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, Verdict, signing_fields
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.encoding import encode
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.block import Block
+from tclearn.ledger.seal_verification import authority, sealed_statements
+
+from ...engine.broadcaster import Supporting
+from ...engine.payload import Effect, Effects, Post
+from ..state.slot import Slot
+from ..wire.handlers import handles
+from ..wire.messages import DraftRequest, StatementMessage
+from .message_checks import received_draft
+
+_ABSENT = Digest(bytes(32))
+"""Replaces the quorum set of a non-member, where only its size counts."""
+
+
+class StatementExchange:
+    """Sends and receives one hospital's statements in one slot."""
+
+    def __init__(self, slot: Slot) -> None:
+        self._slot = slot
+        self._proposal: Signed[Statement] | None = None
+        """The first proposal that the leader signed, even if its draft was refused."""
+        self._shown: set[NodeId] = set()
+        """The hospitals to which it was forwarded."""
+
+    def message(
+        self,
+        signed: Signed[Statement],
+        supporting: Supporting = (),
+        *,
+        again: bool = False,
+        with_draft: bool = True,
+    ) -> StatementMessage:
+        """The message that carries a statement, measured once for all receivers."""
+        slot, chain_id = self._slot, self._slot.state.chain_id
+        quorum_set = slot.state.members.digests.get(signed.node, _ABSENT)
+        known = tuple(slot.signed[each] for each in supporting if each in slot.signed)
+        draft = slot.draft_of(signed.statement) if with_draft else None
+        size_bytes = 0 if draft is None else draft.size_bytes
+        for each in (signed, *known):
+            _, fields = signing_fields(each.statement, chain_id, each.node, quorum_set)
+            size_bytes += len(encode(fields)) + len(each.signature)
+        return StatementMessage(signed, draft, size_bytes, known, again)
+
+    def said(self) -> tuple[StatementMessage, ...]:
+        """For a peer that is behind: this hospital's statements, and the leader's proposals."""
+        slot = self._slot
+        return tuple(
+            self.message(signed)
+            for (author, statement), signed in slot.signed.items()
+            if (author == slot.node and not isinstance(statement, Proposal))
+            or (author == slot.leader and slot.draft_of(statement) is not None)
+        )
+
+    @handles(StatementMessage)
+    def _receive(self, _: str, message: StatementMessage) -> Iterator[Effect]:
+        slot, signed, statement = self._slot, message.signed, message.signed.statement
+        if message.supporting:
+            yield from self._receive_supporting(message)
+        slot.verifier.check(signed, slot.state.members)
+        if isinstance(statement, Proposal):
+            yield from self._receive_draft(message, statement)
+        if signed.node != slot.node:
+            yield self._keep(signed)
+            if isinstance(statement, Proposal) or self._is_unknown(statement):
+                yield from self._compare(signed)
+        if message.draft is not None:
+            slot.mine.evidence.compare_updates(message, slot.state.head)
+
+    def _receive_supporting(self, message: StatementMessage) -> Iterator[Effect]:
+        slot = self._slot
+        for signed in message.supporting:
+            said = signed.statement
+            if said.slot != slot.number or signed.node == slot.node:
+                continue
+            if isinstance(said, Proposal) and slot.draft_of(said) is None:
+                # Without its draft, a proposal can be neither checked nor recorded.
+                request = DraftRequest(said.slot, said.accepted)
+                yield Post(slot.config.instances_of(message.author), request)
+            else:
+                slot.verifier.check(signed, slot.state.members)
+                yield self._keep(signed)
+
+    def _receive_draft(self, message: StatementMessage, proposal: Proposal) -> Iterator[Effect]:
+        slot = self._slot
+        lost = (slot.node, proposal) in slot.signed and slot.draft_of(proposal) is None
+        try:
+            draft = received_draft(slot, message, proposal)
+        except (SignatureError, Violation):
+            yield from self._compare(message.signed)
+            raise
+        if slot.keep_draft(draft, proposal):
+            slot.mine.keep_proposal(message.signed, draft)
+        if lost:  # our own proposal from before a crash has its draft again
+            yield Recall((proposal,))
+
+    @handles(DraftRequest)
+    def _show_draft(self, sender: str, request: DraftRequest) -> Effects:
+        proposal = self._slot.proposal_of(request.value)
+        return () if proposal is None else (Post((sender,), self.message(proposal)),)
+
+    def _keep(self, signed: Signed[Statement]) -> Receive:
+        if not self._slot.keep(signed):
+            raise Violation("TOO_MANY", "fewer statements in one slot", "more")
+        return Receive(signed.node, signed.statement)
+
+    # Equivocating leaders
+
+    def compare_block(self, block: Block, value: Digest) -> None:
+        """Compare the proposal received here with the one in a decided block."""
+        slot, sealed, here = self._slot, block.seal.proposal, self._proposal
+        if block.core.slot != slot.number or sealed is None or here is None:
+            return
+        if sealed.signature != here.signature:
+            known = authority(slot.state, slot.node)
+            self._compare_proposal(next(sealed_statements(block, value, known)))
+
+    def _compare(self, signed: Signed[Statement]) -> Iterator[Post]:
+        if isinstance(signed.statement, Verdict):
+            yield from self._forward_proposal(signed)
+        elif isinstance(signed.statement, Proposal) and signed.node == self._slot.leader:
+            self._compare_proposal(signed)
+            for other in self._slot.signed.values():
+                yield from self._forward_proposal(other)
+
+    def _compare_proposal(self, proposal: Signed[Statement]) -> None:
+        if self._proposal is None:
+            self._proposal = proposal
+        elif self._proposal.statement != proposal.statement:
+            self._slot.mine.evidence.convict(self._proposal, proposal)
+
+    def _is_unknown(self, said: Statement) -> bool:
+        """Whether it is a verdict on a candidate that this hospital does not have."""
+        return (
+            isinstance(said, Verdict)
+            and said.candidate not in self._slot.candidates
+            and said.candidate != NO_CANDIDATE
+        )
+
+    def _forward_proposal(self, signed: Signed[Statement]) -> Iterator[Post]:
+        """Send the leader's proposal to the author of a verdict on another candidate."""
+        slot, author = self._slot, signed.node
+        if (
+            self._proposal is not None
+            and author != slot.leader
+            and self._is_unknown(signed.statement)
+            and author not in self._shown
+        ):
+            self._shown.add(author)
+            message = self.message(self._proposal, with_draft=False)
+            yield Post(slot.config.instances_of(author), message)

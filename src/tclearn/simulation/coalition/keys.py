@@ -1,0 +1,89 @@
+"""Derives all keys of a simulated coalition from the scenario's seed.
+
+That makes a run repeatable, and its signatures worthless as evidence against its operator. The
+genesis says so.
+"""
+
+from collections import Counter
+from collections.abc import Mapping
+
+from tclearn.config.errors import MisfitError
+from tclearn.config.load import scenario_digest
+from tclearn.config.notices import Replace, Rotate
+from tclearn.config.provenance import Provenance
+from tclearn.config.recalls import robbed_hospitals
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.digest import Digest, digest
+from tclearn.crypto.encoding import Value
+from tclearn.crypto.errors import HomomorphicError
+from tclearn.crypto.homomorphic.threshold import check_flooding
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import Algorithm, PrivateKey, private_key
+from tclearn.ledger.format.genesis import (
+    WITNESS_ALGORITHM,
+    run_digest,
+)
+
+from .learning.norms import Norm
+from .wire.joint_key import ATTEMPTS_MAX, SumKeys, flooding_of, make_sum_keys, packing_of
+
+
+def first_secrets_of(
+    scenario: Scenario, made_by: Provenance, nodes: tuple[NodeId, ...]
+) -> Mapping[NodeId, Digest]:
+    """Each hospital's secret for all later keys; no two runs have the same."""
+    if not scenario.makes_keys:
+        return {}
+    run = run_digest(scenario_digest(scenario), made_by.sources)
+    return {node: digest("tclearn/first-secret/v1", [scenario.seed, run, node]) for node in nodes}
+
+
+def sum_keys_of(
+    scenario: Scenario,
+    made_by: Provenance,
+    nodes: tuple[NodeId, ...],
+    quorum_sets: Mapping[NodeId, QuorumSet],
+    norm: Norm | None,
+) -> Mapping[NodeId, SumKeys]:
+    """The keys for encrypted updates, if the scenario encrypts them."""
+    section = scenario.protection
+    if section is None or norm is None or not section.encrypts:
+        return {}
+    run = run_digest(scenario_digest(scenario), made_by.sources)
+    # More than half, also under an authority or if the first hospital trusts few others.
+    quorum = max(quorum_sets[nodes[0]].threshold, len(nodes) // 2 + 1)
+    packing = packing_of(norm.rule)
+    if section.aggregation == "he-single-key":
+        holders = (NodeId(section.holder or nodes[0]),)
+        return make_sum_keys(scenario.seed, run, nodes, holders, 1, quorum, packing)
+    try:
+        check_flooding(flooding_of(norm.rule, scenario.rounds * ATTEMPTS_MAX))
+    except HomomorphicError as error:
+        raise MisfitError(("protection", "aggregation"), str(error)) from None
+    needed = section.openers or quorum
+    return make_sum_keys(scenario.seed, run, nodes, nodes, needed, quorum, packing)
+
+
+def later_keys_of(scenario: Scenario) -> Mapping[NodeId, tuple[PrivateKey, ...]]:
+    """The voting keys that hospitals rotate to, in the order of their use."""
+    changes = Counter(
+        each.hospital for each in scenario.notices if isinstance(each, Rotate | Replace)
+    )
+    changes.update(robbed_hospitals(scenario.faults))
+    return {
+        node: tuple(voting_key(scenario, node, number + 1) for number in range(count))
+        for node, count in changes.items()
+    }
+
+
+def voting_key(scenario: Scenario, node: NodeId, number: int = 0) -> PrivateKey:
+    """A hospital's first voting key, or a later one by its number."""
+    said: list[Value] = [scenario.seed, node]
+    seed = digest("tclearn/voting-key/v1", [*said, number] if number else said)
+    return private_key(Algorithm(scenario.signature), seed)
+
+
+def witness_key(scenario: Scenario, node: NodeId) -> PrivateKey:
+    """A hospital's key for checkpoints."""
+    return private_key(WITNESS_ALGORITHM, digest("tclearn/witness-key/v1", [scenario.seed, node]))

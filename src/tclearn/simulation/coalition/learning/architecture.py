@@ -1,0 +1,87 @@
+"""From the section `model` of a scenario to an architecture that fits its data."""
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from inspect import signature
+from math import prod
+from typing import Any, Final
+
+from tclearn.config.errors import MisfitError
+from tclearn.config.models import CnnModel, LogisticModel, MlpModel, Model, ModuleModel
+from tclearn.config.plugins import LEARNING_SECONDS_MAX, Own, own
+from tclearn.fl.data import Cohort
+from tclearn.fl.errors import SpecError
+from tclearn.fl.model import ModelSpec, spec_of_net
+from tclearn.fl.net import convolutions, net_of
+
+_ALIASES: Final = {
+    "inputs": (
+        *("input_count", "n_inputs", "num_inputs", "input_size", "input_dim"),
+        *("features", "in_features", "n_features", "num_features"),
+    ),
+    "classes": ("class_count", "n_classes", "num_classes", "outputs", "out_features", "output_dim"),
+    "input_shape": ("shape",),
+}
+"""Other names by which a constructor may ask for the sizes of the data."""
+
+
+def architecture(section: Model, cohort: Cohort) -> ModelSpec:
+    """Return the architecture of the model.
+
+    Raises:
+        MisfitError: It does not fit the data, or is code that the user has not allowed.
+    """
+    inputs, classes = cohort.global_set.features.shape[1], len(cohort.class_names)
+    shape = cohort.image_shape or (inputs,)
+    try:
+        match section:
+            case MlpModel(hidden=hidden, start=start):
+                return ModelSpec("mlp", inputs, classes, hidden, start)
+            case LogisticModel():
+                return ModelSpec("logistic", inputs, classes)
+            case CnnModel(channels=channels):
+                if not cohort.image_shape:
+                    found = f"found {inputs} features of {cohort.dataset}; use logistic or mlp"
+                    raise MisfitError(("model", "kind"), f"'cnn' is for images, {found}")
+                name = f"cnn of {', '.join(map(str, channels))} channels"
+                layers = net_of(
+                    name, lambda: convolutions(shape, channels, classes), shape, classes
+                )
+                return spec_of_net(layers)
+            case ModuleModel(name=name):
+                made = own(f"{section.file}:{name}", repeatable=False)
+                return _own_spec(made, section.arguments, shape, classes)
+    except SpecError as error:  # the schema does not know the columns of the data
+        raise MisfitError(("model",), str(error)) from None
+
+
+def _own_spec(
+    model: Own, arguments: Mapping[str, Any], shape: tuple[int, ...], classes: int
+) -> ModelSpec:
+    """Return the architecture of a user's module.
+
+    Raises:
+        OwnCodeError: It is not callable, or fails; with the file and the line.
+        SpecError: It cannot be trained.
+    """
+    if not callable(model.made):
+        model.refuse("a class", f"{model.made!r:.60}")
+    make = partial(model.made, **{**_sizes(model.made, shape, classes), **arguments})
+    guard = partial(model.calling, seconds=LEARNING_SECONDS_MAX)
+    return spec_of_net(net_of(f"{model.place}: {model.name}", make, shape, classes, guard))
+
+
+def _sizes(make: Callable[..., object], shape: tuple[int, ...], classes: int) -> dict[str, Any]:
+    """Return the sizes of the data, for the parameters of a constructor that ask for them."""
+    try:
+        parameters = signature(make).parameters
+    except ValueError:  # a built-in type
+        return {}
+    sizes = {"inputs": prod(shape), "classes": classes, "input_shape": shape}
+    # A default under another usual name is kept: `num_features=16` may be a hidden width.
+    return {
+        name: sizes[size]
+        for size, aliases in _ALIASES.items()
+        for name, parameter in parameters.items()
+        if name == size or (name in aliases and parameter.default is parameter.empty)
+    }

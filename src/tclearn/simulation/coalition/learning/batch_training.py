@@ -1,0 +1,238 @@
+"""Trains all hospitals of a round in one batch, when the first of them asks.
+
+Each result is bit-identical to training alone (`fl.training.kernel`). Colluders see the honest
+updates here, outside of any message. This is the worst case of the literature.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+import numpy as np
+import torch
+
+from tclearn.config.rng import stream, stream_seed
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
+from tclearn.fl.collusion import AttackerKnowledge
+from tclearn.fl.data import Samples
+from tclearn.fl.dp import noised, train_privately
+from tclearn.fl.learning import learn
+from tclearn.fl.model import flatten, from_bytes
+from tclearn.fl.round import let_through
+from tclearn.fl.validate import AcceptanceThreshold, least_on_global, longest_step
+
+from .plan import TrainingPlan
+from .poisoning import Poisoning
+from .round_numbers import RoundNumbers
+
+_Limits = tuple[int, int | None]
+"""The least score on G that is accepted, and the largest step, in millionths; None for any."""
+
+ROUNDS_MAX: Final = 4
+"""The number of rounds that are cached: hospitals may be at different ones."""
+
+
+@dataclass(frozen=True, slots=True)
+class TrainingJob:
+    """The training of one instance."""
+
+    samples: Samples
+    """The training set."""
+    poisonings: tuple[Poisoning, ...]
+    """Its attacks, with their rounds."""
+
+    def attacks(self, number: int) -> tuple[Attack, ...]:
+        """Its attacks in a round."""
+        return tuple(each.attack_in(number) for each in self.poisonings if each.active(number))
+
+
+class BatchTraining:
+    """The trainings of a run."""
+
+    def __init__(
+        self,
+        plan: TrainingPlan,
+        jobs: Mapping[str, TrainingJob],
+        rounds: RoundNumbers,
+        *,
+        together: bool,
+    ) -> None:
+        """Take the jobs by instance; with `together`, all train in every round."""
+        self._plan = plan
+        self._jobs = jobs
+        self.round_numbers = rounds
+        """The round of each slot."""
+        self._together = together
+        self._global_sets = dict.fromkeys(jobs, plan.global_set)
+        self._rounds: dict[tuple[int, Digest, tuple[str, ...], bool], dict[str, Any]] = {}
+        self._joint: dict[tuple[int, Digest, Attack, _Limits], torch.Tensor] = {}
+
+    def restrict(self, instance: str, samples: Samples) -> None:
+        """Restrict an instance to these samples from now on, after a withdrawal of consent."""
+        self._jobs = {**self._jobs, instance: replace(self._jobs[instance], samples=samples)}
+        self._rounds.clear()
+        self._joint.clear()
+
+    def renew(self, instance: str, samples: Samples, global_set: Samples) -> None:
+        """Give an instance the training set and the G of its next round."""
+        self._global_sets[instance] = global_set
+        self.restrict(instance, samples)
+
+    def without_attacks(self, instance: str) -> "BatchTraining":
+        """The training of a poisoner in a round in which it does not attack."""
+        job = replace(self._jobs[instance], poisonings=())
+        return BatchTraining(self._plan, {instance: job}, self.round_numbers, together=False)
+
+    def delta(
+        self,
+        instance: str,
+        slot: int,
+        base_file: bytes,
+        bar: AcceptanceThreshold,
+        *,
+        drawn: bool = False,
+    ) -> torch.Tensor:
+        """Return an instance's update of a model in a slot, float32[n_params].
+
+        Colluders stay within `bar`, their hospital's acceptance threshold. With `drawn`, every
+        hospital trains on a random half of its records.
+
+        Raises:
+            WeightsError: The base holds no model of ours.
+        """
+        everybody = tuple(self._jobs) if self._together else (instance,)
+        trained = self._trained(slot, base_file, everybody, drawn=drawn)
+        shared = [each for each in self._attacks(instance, slot) if each.colludes]
+        if not shared:
+            return trained[instance]
+        attack = shared[0]
+        rules = self._plan.thresholds
+        least = least_on_global(rules, bar) if "global" in self._plan.checks else 0
+        limits = least, longest_step(rules, bar)
+        key = slot, sha256(base_file), attack, limits
+        if key not in self._joint:
+            _make_room(self._joint)
+            allies = [each for each in everybody if attack in self._attacks(each, slot)]
+            honest = [each for each in everybody if not self._attacks(each, slot)]
+            hands_in = _rows(trained, honest), _rows(trained, allies)
+            counts = [len(self._jobs[each].samples) for each in (*honest, *allies)]
+            steps = torch.tensor([self._plan.steps_of(count) for count in counts])
+            known = self._global_sets[instance]
+            self._joint[key] = self._colluded(attack, *hands_in, base_file, limits, steps, known)
+        return self._joint[key]
+
+    def _colluded(
+        self,
+        attack: Attack,
+        honest: torch.Tensor,
+        own: torch.Tensor,
+        base_file: bytes,
+        limits: _Limits,
+        steps: torch.Tensor,
+        global_set: Samples,
+    ) -> torch.Tensor:
+        plan = self._plan
+        base = flatten(from_bytes(plan.model, base_file))
+        least = plan.thresholds.score, limits[0]
+        honest = honest.reshape(-1, len(base))
+        passes = let_through(
+            plan.model,
+            base,
+            honest,
+            len(own),
+            plan.combination,
+            global_set,
+            least,
+            limits[1],
+            steps,
+        )
+        return collude(attack, AttackerKnowledge(honest, own, passes))
+
+    def _trained(
+        self, slot: int, base_file: bytes, instances: tuple[str, ...], *, drawn: bool
+    ) -> Mapping[str, torch.Tensor]:
+        """The updates by instance, with all attacks applied that need no collusion."""
+        key = slot, sha256(base_file), instances, drawn
+        if key not in self._rounds:
+            _make_room(self._rounds)
+            self._rounds[key] = self._train(slot, base_file, instances, drawn=drawn)
+        return self._rounds[key]
+
+    def _train(
+        self, slot: int, base_file: bytes, instances: tuple[str, ...], *, drawn: bool
+    ) -> dict[str, torch.Tensor]:
+        plan, privacy = self._plan, self._plan.privacy
+        base = flatten(from_bytes(plan.model, base_file))
+        sets = [self.samples(each, slot) for each in instances]
+        if privacy is None:
+            if drawn:
+                sets = [
+                    self._half(each, slot, one) for each, one in zip(instances, sets, strict=True)
+                ]
+            deltas = self._learned(slot, base, instances, sets)
+        else:
+            # New noise for every base: the difference of two updates would show what is under it.
+            labels = "privacy", slot, sha256(base_file).hex()
+            chances = [stream(plan.seed, each, *labels) for each in instances]
+            if privacy.level == "hospital":
+                bare = self._learned(slot, base, instances, sets)
+                pairs = zip(bare, chances, strict=True)
+                deltas = [noised(delta, privacy, chance) for delta, chance in pairs]
+            else:
+                deltas = [
+                    train_privately(plan.model, base, samples, plan.training, privacy, chance)
+                    - base
+                    for samples, chance in zip(sets, chances, strict=True)
+                ]
+        return {
+            instance: self._poisoned(instance, slot, delta)
+            for instance, delta in zip(instances, deltas, strict=True)
+        }
+
+    def _learned(
+        self, slot: int, base: torch.Tensor, instances: Sequence[str], sets: Sequence[Samples]
+    ) -> Sequence[torch.Tensor]:
+        """The delta of each instance, without noise."""
+        plan = self._plan
+        seeds = [stream_seed(plan.seed, each, "train", slot) for each in instances]
+        keys, every = np.array(seeds, dtype=np.uint64), base.expand(len(instances), -1)
+        score = plan.thresholds.score
+        return list(learn(plan.model, every, sets, keys, plan.training, score) - base)
+
+    def samples(self, instance: str, slot: int, part: Samples | None = None) -> Samples:
+        """An instance's training set in a round, or a `part` of it, with its faults applied."""
+        plan, job = self._plan, self._jobs[instance]
+        samples = job.samples if part is None else part
+        for number, attack in enumerate(self._attacks(instance, slot)):
+            seed = stream_seed(plan.seed, instance, "poison-data", slot, number)
+            samples = poison_samples(
+                attack, samples, plan.class_count, seed, self._global_sets[instance]
+            )
+        return samples
+
+    def _attacks(self, instance: str, slot: int) -> tuple[Attack, ...]:
+        return self._jobs[instance].attacks(self.round_numbers.of(slot))
+
+    def _half(self, instance: str, slot: int, samples: Samples) -> Samples:
+        """A random half of an instance's records, drawn anew in each round."""
+        order = stream(self._plan.seed, instance, "half", slot).permutation(len(samples))
+        chosen = np.sort(order[: -(-len(samples) // 2)])
+        return samples.take(chosen)
+
+    def _poisoned(self, instance: str, slot: int, delta: torch.Tensor) -> torch.Tensor:
+        for number, attack in enumerate(self._attacks(instance, slot)):
+            seed = stream_seed(self._plan.seed, instance, "poison-delta", slot, number)
+            delta = poison_delta(attack, delta, seed)
+        return delta
+
+
+def _make_room(remembered: dict[Any, Any]) -> None:
+    """Forget the oldest rounds."""
+    while len(remembered) >= ROUNDS_MAX:
+        del remembered[next(iter(remembered))]
+
+
+def _rows(trained: Mapping[str, torch.Tensor], instances: Sequence[str]) -> torch.Tensor:
+    """The deltas of some instances, float32[n, n_params]; float32[0] if there are none."""
+    return torch.stack([trained[each] for each in instances]) if instances else torch.zeros(0)

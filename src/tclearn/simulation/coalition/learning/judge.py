@@ -1,0 +1,90 @@
+"""Validates candidate models for one hospital, and updates its acceptance threshold."""
+
+from dataclasses import dataclass, field, replace
+
+from tclearn.fl.candidate import ModelClaim
+from tclearn.fl.data import Samples
+from tclearn.fl.model import from_bytes
+from tclearn.fl.validate import (
+    AcceptanceThreshold,
+    Measured,
+    Reason,
+    Validation,
+    after_candidate,
+    evaluate,
+    judge,
+)
+
+from .plan import TrainingPlan
+
+FIRST_BAR = AcceptanceThreshold(0, 0)
+"""The threshold before a model was accepted: any sound candidate may be the first."""
+
+
+@dataclass(frozen=True, slots=True)
+class Judge:
+    """One hospital's validation of candidates; an audit at L4 uses the same."""
+
+    plan: TrainingPlan
+    """The checks and thresholds for candidates."""
+    local_set: Samples
+    """The hospital's own L."""
+    _on_l: dict[bytes, int] = field(default_factory=dict, init=False, repr=False, compare=False)
+    """The scores on L of the current model and of the candidate validated since, by file."""
+
+    def validate(self, file: bytes, claimed: ModelClaim, bar: AcceptanceThreshold) -> Validation:
+        """Validate a candidate on G, then on L, against a threshold."""
+        found = self.judge(self.plan.measure(file, claimed), bar)
+        if "local" in found.scores and len(self._on_l) < 2:
+            self._on_l[file] = found.scores["local"]
+        return found
+
+    def judge(self, measured: Measured | Validation, bar: AcceptanceThreshold) -> Validation:
+        """Compare a measurement on G with a threshold, then validate on L."""
+        plan = self.plan
+        found = judge(
+            plan.model, measured, bar, plan.thresholds, self.local_set, checks=plan.checks
+        )
+        if found.accept and isinstance(measured, Measured):
+            for check in plan.own_checks:
+                if not check(plan.model, measured.weights, bar.model, self.local_set):
+                    return Validation(Reason.OWN_CHECK, found.scores)
+        return found
+
+    def bar_after(
+        self, bar: AcceptanceThreshold, file: bytes, best_score: int | None
+    ) -> AcceptanceThreshold:
+        """The threshold for a current model; `best_score` is as in `Learner.set_threshold`."""
+        if best_score is None:
+            return replace(FIRST_BAR, changes=bar.changes)
+        plan, found, local = self.plan, self.plan.on_g(file), self._on_l.get(file)
+        if local is None:
+            local = evaluate(plan.model, found.weights, self.local_set, plan.thresholds.score)
+        self._on_l.clear()
+        self._on_l[file] = local
+        return AcceptanceThreshold(best_score, local, found.global_ppm, file, bar.changes)
+
+    def raised(
+        self,
+        bar: AcceptanceThreshold,
+        file: bytes,
+        global_score: int,
+        local_score: int | None = None,
+    ) -> AcceptanceThreshold:
+        """The threshold after the coalition has accepted this model; scores are in millionths.
+
+        Raises:
+            WeightsError: The file does not hold the plan's model.
+        """
+        plan = self.plan
+        if local_score is None:
+            weights = from_bytes(plan.model, file)
+            local_score = evaluate(plan.model, weights, self.local_set, plan.thresholds.score)
+        best = max(bar.best_global_ppm, global_score)
+        return AcceptanceThreshold(best, local_score, global_score, file, bar.changes)
+
+    def tried(self, bar: AcceptanceThreshold, file: bytes) -> AcceptanceThreshold:
+        """The threshold after a candidate was put to the vote, whatever the outcome."""
+        plan = self.plan
+        sets = plan.global_set, self.local_set
+        return after_candidate(plan.model, plan.thresholds, bar, file, *sets)

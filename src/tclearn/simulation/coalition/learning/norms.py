@@ -1,0 +1,179 @@
+"""Proving the norm of updates in a simulation: from a delta to integers, a commitment, a proof."""
+
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from tclearn.config.sections import ProofSection, ProtectionSection
+from tclearn.crypto.digest import digest, sha256
+from tclearn.crypto.errors import ProofError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.norm_proof import commit, decode_payload, encode_payload, prove
+from tclearn.crypto.norm_proof.commitment import collect
+from tclearn.fl.quantize import QuantizedUpdate, Quantizer, dequantize, quantize
+from tclearn.fl.update import norm_of
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.norm import (
+    NormRule,
+    ProofFile,
+    encode_proof_file,
+    half_spaces,
+    params_of,
+    proof_context,
+)
+from tclearn.ledger.format.update_rules import AdaptiveRule, SearchRule
+from tclearn.ledger.secure_aggregation.masking import UpdateContext
+
+_RANDOMNESS_LABEL = "tclearn/proof-randomness/v1"
+
+
+@dataclass(frozen=True, slots=True)
+class Proven:
+    """An update with its proof."""
+
+    entry: UpdateEntry
+    """The ledger's entry, with the digest of the commitment."""
+    file: bytes
+    """The proof file."""
+    payload: bytes
+    """The opening of the commitment: for the leader, or encrypted for the key holders."""
+
+
+@dataclass(frozen=True, slots=True)
+class Norm:
+    """The quantisation of a coalition's updates, and the rule for their proofs."""
+
+    quantizer: Quantizer
+    """The map."""
+    rule: NormRule
+    """The rule of the genesis."""
+    encrypted: bool = False
+    """Whether openings of commitments are encrypted, so that a leader sees no single update."""
+
+    def at(self, step: int) -> "Norm":
+        """The same rule, this many steps of an adaptive bound lower."""
+        if self.rule.adaptive is None:
+            return self
+        clip = self.quantizer.clip * self.rule.adaptive.share_at(step)
+        return replace(self, quantizer=replace(self.quantizer, clip=clip))
+
+    def integers(
+        self, delta: torch.Tensor, generator: np.random.Generator, *, clip: bool
+    ) -> NDArray[np.int64]:
+        """Quantise a delta float32[n_params] with unbiased rounding; a cheat does not `clip`.
+
+        With an adaptive bound, one more integer says whether the update is below the bound.
+        """
+        # An attack or a diverged training can give values that are not finite.
+        delta = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
+        if clip:
+            values = quantize(self.quantizer, delta, generator).values
+        else:
+            scaled = delta.to(torch.float64).numpy() * self.quantizer.scale
+            values = np.clip(np.trunc(scaled), -_ENTRY_MAX, _ENTRY_MAX).astype(np.int64)
+        if self.rule.adaptive is None:
+            return values
+        return np.append(values, int(norm_of(delta) < self.quantizer.clip))
+
+    def follows(self, values: NDArray[np.int64], direction: bytes | None) -> bool:
+        """Whether the direction proof, if one is required, can be made for these integers."""
+        return direction is None or half_spaces(self.rule, direction)[-1].margin(values) >= 0
+
+    def projected(self, values: NDArray[np.int64], direction: bytes) -> NDArray[np.int64]:
+        """An attacker's integers, moved along a direction until they just pass its proof."""
+        space, moved = half_spaces(self.rule, direction)[-1], values
+        shift = -space.margin(values) / max(int(space.normal @ space.normal), 1)
+        while space.margin(moved) < 0:  # truncation may fall short
+            moved = np.trunc(values + shift * space.normal).astype(np.int64)
+            shift *= 1.01
+        return moved
+
+    def update_of(self, values: NDArray[np.int64]) -> torch.Tensor:
+        """The delta that integers represent, float32[n_params]."""
+        return dequantize(QuantizedUpdate(values[: self.rule.length], self.quantizer.scale))
+
+    def mean_in(self, total: bytes, count: int) -> torch.Tensor:
+        """The mean of `count` updates from their total file, float32[n_params].
+
+        Every update has the same weight, whatever its author claims, so the total alone determines
+        the mean.
+
+        Raises:
+            ProofError: The file has another size.
+        """
+        values = self.integers_in(total)[: self.rule.length]
+        return torch.from_numpy((values / (self.quantizer.scale * count)).astype(np.float32))
+
+    def integers_in(self, total: bytes) -> NDArray[np.int64]:
+        """The sum of some updates from their total file, int64[n_params].
+
+        Raises:
+            ProofError: The file has another size.
+        """
+        params = params_of(self.rule)
+        return collect(params, decode_payload(params, total))
+
+
+def adaptive_rule(proof: ProofSection) -> AdaptiveRule | None:
+    """The rule of the genesis for `proof.adaptive`."""
+    section = proof.adaptive
+    if section is None:
+        return None
+    steps = math.floor(round(math.log(proof.norm_bound / section.floor, section.factor), 9))
+    return AdaptiveRule(steps, round(section.factor * 1_000_000), section.quantile_ppm)
+
+
+def search_rule(protection: ProtectionSection | None) -> SearchRule | None:
+    """The rule of the genesis for `protection.search`."""
+    if protection is None or protection.search is None:
+        return None
+    section = protection.search
+    return SearchRule(section.after, section.rounds, section.tolerance_ppm)
+
+
+def proven(
+    rule: NormRule,
+    values: NDArray[np.int64],
+    author: NodeId,
+    sample_count: int,
+    place: UpdateContext,
+    secrets: Sequence[bytes],
+    written: Callable[[NDArray[np.int64]], bytes] = encode_payload,
+) -> Proven:
+    """Commit to int64[n_params] and prove their norm; a forger submits a proof of zeros.
+
+    `secrets` are the randomness of commitment and proof. `written` encodes the opening of the
+    commitment for its receiver.
+    """
+    params = params_of(rule)
+    opening = commit(params, values, secrets[0])
+    entry = UpdateEntry(author, sha256(opening.commitment), sample_count)
+    context = proof_context(rule, entry, place.slot, place.parent, place.base)
+    within = half_spaces(rule, None)
+    try:
+        proof = prove(opening, context, secrets[1], within=within)
+    except ProofError:  # too long: only a cheat gets here, and proves something else
+        zeros = commit(params, np.zeros_like(values), secrets[0])
+        proof = prove(zeros, context, secrets[1], within=within)
+    file = encode_proof_file(ProofFile(opening.commitment, proof))
+    return Proven(replace(entry, proof=sha256(file)), file, written(opening.payload))
+
+
+def proof_randomness(seed: int, labels: tuple[str | int, ...]) -> Sequence[bytes]:
+    """The randomness of the commitment and the proof of an update."""
+    return [digest(_RANDOMNESS_LABEL, [seed, *labels, number]) for number in range(2)]
+
+
+_ENTRY_MAX = 2**25
+"""Slightly less than the largest entry that can be committed to."""
+
+
+def sum_of_payloads(rule: NormRule, payloads: Sequence[bytes]) -> bytes:
+    """The total file of some contributions."""
+    params = params_of(rule)
+    total = sum(decode_payload(params, payload) for payload in payloads)
+    return encode_payload(np.asarray(total, np.int64))

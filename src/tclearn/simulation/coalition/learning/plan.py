@@ -1,0 +1,163 @@
+"""The training plan: the model, training, validation and aggregation that all hospitals use."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+import torch
+
+from tclearn.fl.admission import UpdateStatus
+from tclearn.fl.candidate import ModelClaim
+from tclearn.fl.data import Samples
+from tclearn.fl.direction import descent_direction
+from tclearn.fl.dp import Privacy
+from tclearn.fl.errors import WeightsError
+from tclearn.fl.model import ModelSpec, flatten, from_bytes, to_bytes
+from tclearn.fl.round import Combination, step
+from tclearn.fl.training.spec import TrainingSpec
+from tclearn.fl.update import Update, apply
+from tclearn.fl.validate import (
+    Check,
+    Measured,
+    Thresholds,
+    Validation,
+    evaluate,
+    loss,
+    measure,
+)
+from tclearn.ledger.format.update_rules import DIRECTION_NORM_MAX
+
+from .norms import Norm
+from .plugins import Check as OwnCheck
+
+_MODELS_KEPT = 2
+"""The current model and a candidate."""
+
+
+@dataclass(frozen=True, slots=True)
+class TrainingPlan:
+    """The settings of learning that all hospitals of a run share."""
+
+    seed: int
+    """The master seed."""
+    model: ModelSpec
+    """The architecture of the model."""
+    training: TrainingSpec
+    """The settings of local training."""
+    thresholds: Thresholds
+    """The acceptance thresholds for candidates."""
+    checks: frozenset[Check]
+    """The validation sets, G or L or both, on which a candidate is measured."""
+    global_set: Samples
+    """G."""
+    class_count: int
+    """Classes in the data."""
+    norm: Norm | None = None
+    """The quantisation and the norm rule; None without proofs."""
+    combination: Combination | None = None
+    """The filtering and aggregation of updates; None for the mean weighted by rows."""
+    privacy: Privacy | None = None
+    """The differential privacy of updates; None if they are not noised."""
+    own_checks: tuple[OwnCheck, ...] = ()
+    """The user's own checks of candidates."""
+    _measured: dict[bytes, tuple[ModelClaim, Measured]] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    """The last sound candidate, by its file: all hospitals measure the same on G."""
+    _on_g: dict[bytes, Measured] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    """The last results of `on_g`, by file."""
+    _sums: dict[tuple[bytes, bytes, int, int], bytes] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    """The last result of `proven_sum`, by its arguments: every hospital checks the same sum."""
+
+    def step(
+        self, base_file: bytes, updates: Sequence[Update]
+    ) -> tuple[bytes, tuple[UpdateStatus, ...]]:
+        """Aggregate updates that are sorted by author: a model, and the status of each update.
+
+        The model is empty where no update is admitted, or nothing is left of single ones.
+
+        Raises:
+            WeightsError: The base holds no model of ours.
+        """
+        if self.combination is None:
+            return b"", ()
+        base = from_bytes(self.model, base_file)
+        deltas = [each.delta for each in updates]
+        steps = torch.tensor([self.steps_of(each.sample_count) for each in updates])
+        found = step(self.model, flatten(base), deltas, self.combination, self.global_set, steps)
+        if found.delta is None:
+            return b"", found.fates
+        return to_bytes(apply(self.model, base, found.delta)), found.fates
+
+    def steps_of(self, rows: int) -> int:
+        """The training steps per epoch of a hospital with this many rows."""
+        if self.privacy is not None and self.privacy.level != "hospital":
+            return 1  # as many as all others
+        return -(-rows // self.training.batch_size)
+
+    def proven_sum(
+        self, base_file: bytes, total: bytes, count: int, bound_step: int
+    ) -> bytes | None:
+        """The file of a base model plus the mean of `count` proven updates; None without proofs.
+
+        `total` opens the sum of their commitments. `bound_step` is the step of an adaptive bound in
+        their round.
+
+        Raises:
+            ProofError: The total has another size.
+            WeightsError: The base holds no model of ours.
+        """
+        if self.norm is None:
+            return None
+        key = base_file, total, count, bound_step
+        if key not in self._sums:
+            base = from_bytes(self.model, base_file)
+            mean = self.norm.at(bound_step).mean_in(total, count)
+            self._sums.clear()
+            self._sums[key] = to_bytes(apply(self.model, base, mean))
+        return self._sums[key]
+
+    def direction(self, base_file: bytes) -> bytes:
+        """The direction that updates of a model must not go against, int8[n_params]."""
+        weights = from_bytes(self.model, base_file)
+        return descent_direction(self.model, weights, self.global_set, DIRECTION_NORM_MAX).tobytes()
+
+    def measure(self, file: bytes, claimed: ModelClaim) -> Measured | Validation:
+        """Check a candidate and measure it on G, as every hospital does."""
+        known = self._measured.get(file)
+        if known is not None and known[0] == claimed:
+            return known[1]
+        found = measure(self.model, file, claimed, self.thresholds.score, self.global_set)
+        if isinstance(found, Measured):
+            self._measured.clear()
+            self._measured[file] = claimed, found
+        return found
+
+    def on_g(self, file: bytes) -> Measured:
+        """The weights in a file with their score on G.
+
+        Raises:
+            WeightsError: The file holds no model of ours.
+        """
+        found = self._on_g.pop(file, None)
+        if file in self._measured:
+            found = self._measured[file][1]
+        elif found is None:
+            weights, score = from_bytes(self.model, file), self.thresholds.score
+            found = Measured(weights, evaluate(self.model, weights, self.global_set, score))
+        if len(self._on_g) >= _MODELS_KEPT:
+            del self._on_g[next(iter(self._on_g))]
+        self._on_g[file] = found
+        return found
+
+    def global_loss(self, file: bytes) -> float | None:
+        """The mean cross-entropy of a model on G; None for a policy or an unreadable model."""
+        if self.thresholds.score == "return":
+            return None
+        try:
+            return loss(self.model, self.on_g(file).weights, self.global_set)
+        except WeightsError:
+            return None

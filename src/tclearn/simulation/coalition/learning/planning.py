@@ -1,0 +1,137 @@
+"""Derives the training plan and the first model from a scenario and its data."""
+
+from dataclasses import replace
+
+from tclearn.config.errors import MisfitError
+from tclearn.config.learning_sections import ValidationSection
+from tclearn.config.plugin_refs import is_own
+from tclearn.config.rng import stream_seed
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.errors import ProofError
+from tclearn.fl.adaptive_thresholds import Conformal, StepLengthCheck
+from tclearn.fl.admission import Admission
+from tclearn.fl.candidate import Candidate, claim_for
+from tclearn.fl.data import Cohort, Samples
+from tclearn.fl.errors import SpecError
+from tclearn.fl.model import (
+    ModelSpec,
+    initial_weights,
+    parameter_count,
+    to_bytes,
+)
+from tclearn.fl.quantize import Quantizer, Rounding
+from tclearn.fl.round import Combination, Root
+from tclearn.fl.training.spec import TrainingSpec
+from tclearn.fl.validate import (
+    Thresholds,
+    evaluate,
+)
+from tclearn.ledger.format.norm import NormRule, params_of
+
+from .architecture import architecture
+from .norms import Norm, adaptive_rule, search_rule
+from .plan import TrainingPlan
+from .plugins import check_of, rule_of
+from .privacy import privacy_of
+
+
+def training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
+    """The settings of learning that all hospitals share."""
+    validation, training = scenario.validation, scenario.training
+    model = architecture(scenario.model, cohort)
+    norm = _norm(scenario, model)
+    how = TrainingSpec(
+        training.epochs,
+        training.batch_size,
+        training.learning_rate,
+        training.momentum,
+        training.prox,
+    )
+    return TrainingPlan(
+        scenario.seed,
+        model,
+        how,
+        _thresholds(validation),
+        frozenset(each for each in validation.checks if not is_own(each)),
+        cohort.global_set,
+        len(cohort.class_names),
+        norm,
+        _combination(scenario, cohort.root_set, how),
+        privacy_of(scenario, model, cohort, norm),
+        tuple(check_of(each) for each in validation.checks if is_own(each)),
+    )
+
+
+def _thresholds(section: ValidationSection) -> Thresholds:
+    """The acceptance thresholds for candidates."""
+    conformal, length = section.conformal, section.length
+    return Thresholds(
+        section.epsilon_global_ppm,
+        section.epsilon_local_ppm,
+        section.score,
+        None if conformal is None else Conformal(conformal.history, conformal.at_least_ppm),
+        None if length is None else StepLengthCheck(length.history, length.times_median),
+    )
+
+
+def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combination | None:
+    """The filtering and aggregation of updates, if the scenario specifies them."""
+    admission, section = scenario.admission, scenario.combination
+    if admission is None and section is None:
+        return None
+    found = Combination(
+        ("mean",)
+        if section is None
+        else tuple(
+            rule_of(each, last=number == len(section.rules)) if is_own(each) else each
+            for number, each in enumerate(section.rules, 1)
+        ),
+        0 if section is None else section.declared_faulty,
+        None
+        if admission is None
+        else Admission(admission.times_median, admission.class_loss, admission.loss),
+    )
+    if "trust-root" in found.rules:
+        if not len(root):
+            what = "the rule 'trust-root' needs a shared root set: give a fraction"
+            raise MisfitError(("data", "root_fraction"), f"{what}, such as '5 %'")
+        key = stream_seed(scenario.seed, "root")
+        found = replace(found, root=Root(root, how, scenario.validation.score, key))
+    try:
+        found.check(len(scenario.hospitals))
+    except SpecError as error:
+        raise MisfitError(("combination",), str(error)) from None
+    return found
+
+
+def first_model_of(seed: int, plan: TrainingPlan) -> Candidate:
+    """The untrained model of the genesis, with its score on G."""
+    weights = initial_weights(plan.model, stream_seed(seed, "first-model"))
+    file = to_bytes(weights)
+    score = evaluate(plan.model, weights, plan.global_set, plan.thresholds.score)
+    return Candidate(file, claim_for(file, score))
+
+
+def _norm(scenario: Scenario, model: ModelSpec) -> Norm | None:
+    """The quantisation and the norm rule, if the scenario asks for proofs."""
+    section = scenario.proof
+    if section is None:
+        return None
+    length = parameter_count(model)
+    rounding = Rounding(section.rounding)
+    quantizer = Quantizer(length, section.norm_bound, section.integer_bound, rounding)
+    members = len(scenario.hospitals)
+    rule = NormRule(
+        length,
+        section.integer_bound,
+        quantizer.name,
+        members,
+        adaptive=adaptive_rule(section),
+        search=search_rule(scenario.protection),
+    )
+    try:
+        params_of(rule)
+    except ProofError as error:
+        raise MisfitError(("proof", "integer_bound"), str(error)) from None
+    protection = scenario.protection
+    return Norm(quantizer, rule, protection is not None and protection.encrypts)

@@ -1,0 +1,195 @@
+"""Adapts a user's aggregation rules, attacks and checks to the built-in interfaces.
+
+    combine(updates, faulty)                  a rule:     float32[n, d] to float32[d]
+    mix(updates, faulty)                      one before it: float32[n, d] to float32[m, d]
+    poison_data(features, labels, chance)     an attack on what a hospital learns from
+    poison_update(update, chance)             an attack on its update, float32[d]
+    collude(own, honest)                      an attack of hospitals that see all other updates
+    check(model, before, patients)            whether a hospital accepts a model
+
+The functions receive copies. Rules and checks must be deterministic, or honest hospitals would
+reject each other's results. Attacks receive a random generator.
+"""
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from types import MappingProxyType
+from typing import Any, Final
+
+import numpy as np
+import torch
+
+from tclearn.config.plugins import Own, OwnCodeError, own
+from tclearn.fl.aggregation.rules import Rule, Setting
+from tclearn.fl.attack import Attack, OnData, OnDelta, OnRound
+from tclearn.fl.collusion import AttackerKnowledge
+from tclearn.fl.data import Samples
+from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, scores
+
+_MEANINGLESS: Final = "without meaning", 1.0
+"""The meaning of the strength of a user's attack, and its maximum."""
+
+
+def rule_of(name: str, *, last: bool) -> Rule:
+    """The rule in a user's file: `combine` if it is the last one, otherwise `mix`.
+
+    Raises:
+        OwnCodeError: The file has none.
+    """
+    function = own(name, "combine" if last else "mix")
+
+    def run(updates: torch.Tensor, setting: Setting) -> torch.Tensor:
+        found = _repeatable(function, updates.clone(), setting.faulty)
+        rows = () if last else (-1,)
+        return _numbers(found, (*rows, updates.shape[1]), function, finite=True)
+
+    return Rule(run, lambda _: 1, mixes=not last)
+
+
+@dataclass(frozen=True, slots=True)
+class _OnData:
+    function: Own
+
+    def __call__(
+        self, samples: Samples, class_count: int, _: Attack, chance: np.random.Generator
+    ) -> Samples:
+        features, labels = torch.tensor(samples.features), torch.tensor(samples.labels)
+        found = self.function(features, labels, _generator(chance))
+        if not isinstance(found, tuple | list) or len(found) != 2:
+            self.function.refuse("features and labels", _shown(found))
+        rows = _numbers(found[0], (-1, *features.shape[1:]), self.function, finite=True)
+        classes = _numbers(found[1], (len(rows),), self.function, finite=True)
+        if not len(rows) or not set(classes.tolist()) <= set(range(class_count)):
+            wanted = f"rows with labels of 0 to {class_count - 1}"
+            self.function.refuse(
+                wanted, f"{len(rows)} rows, labels {sorted(set(classes.tolist()))}"
+            )
+        return Samples(rows.numpy(), classes.numpy().astype(np.int64))
+
+
+@dataclass(frozen=True, slots=True)
+class _OnUpdate:
+    function: Own
+
+    def __call__(self, update: torch.Tensor, _: float, chance: torch.Generator) -> torch.Tensor:
+        return _numbers(self.function(update.clone(), chance), update.shape, self.function)
+
+
+@dataclass(frozen=True, slots=True)
+class _Together:
+    function: Own
+
+    def __call__(self, scene: AttackerKnowledge, _: float) -> torch.Tensor:
+        found = self.function(scene.own.clone(), scene.honest.clone())
+        return _numbers(found, (scene.own.shape[1],), self.function)
+
+
+_ATTACKS: Final[Mapping[str, Callable[[Own], OnData | OnDelta | OnRound]]] = MappingProxyType(
+    {
+        "poison_data": lambda function: OnData(_OnData(function), *_MEANINGLESS),
+        "poison_update": lambda function: OnDelta(_OnUpdate(function), *_MEANINGLESS),
+        "collude": lambda function: OnRound(_Together(function), *_MEANINGLESS),
+    }
+)
+"""The attacks by their agreed names."""
+
+_PARAMETERS: Final = {"features": "poison_data", "update": "poison_update", "own": "collude"}
+"""The kind of attack of a function with another name, by its first parameter."""
+
+
+def attacks_of(name: str) -> Sequence[Attack]:
+    """The attacks of a user's file: all that it has, or the one that is named.
+
+    Raises:
+        OwnCodeError: It has none.
+    """
+    first = own(name, *_ATTACKS)
+    if first.name not in _ATTACKS:
+        return (_attack(_kind_of(first), first),)
+    found = []
+    for kind in _ATTACKS:
+        try:
+            found.append(_attack(kind, own(first.file, kind)))
+        except OwnCodeError:
+            continue
+    return found
+
+
+def _attack(kind: str, function: Own) -> Attack:
+    return Attack("own", own=_ATTACKS[kind](function))
+
+
+def _kind_of(function: Own) -> str:
+    first = next(iter(inspect.signature(function.made).parameters), "nothing")
+    if first not in _PARAMETERS:
+        wanted = "a first parameter 'features', 'update' or 'own', which says what is attacked,"
+        function.refuse(wanted, f"'{first}'")
+    return _PARAMETERS[first]
+
+
+Check = Callable[[ModelSpec, Weights, bytes, Samples], bool]
+"""Decides from the architecture, the candidate, the current model (empty at first) and L."""
+
+
+def check_of(name: str) -> Check:
+    """A user's check of candidates.
+
+    Raises:
+        OwnCodeError: The file has none.
+    """
+    function = own(name, "check")
+
+    def run(spec: ModelSpec, weights: Weights, before: bytes, patients: Samples) -> bool:
+        held = from_bytes(spec, before) if before else weights
+        models = [lambda x, w=each: scores(spec, w, x) for each in (weights, held)]
+        said = _repeatable(function, *models, as_tensors(spec, patients))
+        try:
+            return bool(said)
+        except (TypeError, ValueError, RuntimeError):
+            function.refuse("true or false", _shown(said))
+
+    return run
+
+
+def _repeatable(function: Own, *arguments: Any) -> Any:
+    """Call a function that must not draw random numbers."""
+    before = torch.get_rng_state()
+    found = function(*arguments)
+    if not torch.equal(before, torch.get_rng_state()):
+        torch.set_rng_state(before)
+        function.refuse(
+            "the same result in every hospital", "one that uses torch's global generator"
+        )
+    return found
+
+
+def _numbers(
+    found: Any, shape: Sequence[int], function: Own, *, finite: bool = False
+) -> torch.Tensor:
+    """The result of a user's function, as numbers of a shape in which -1 is any length."""
+    try:
+        numbers = torch.as_tensor(found).detach().float()
+    except (TypeError, ValueError, RuntimeError):
+        numbers = torch.empty(0, 0, 0, 0, 0)
+    fits = numbers.dim() == len(shape) and all(
+        wanted in (-1, size) for wanted, size in zip(shape, numbers.shape, strict=True)
+    )
+    if not fits:
+        wanted = " x ".join("any number" if each < 0 else str(each) for each in shape)
+        function.refuse(f"{wanted} numbers", _shown(found))
+    if finite and not numbers.isfinite().all():
+        count = int((~numbers.isfinite()).sum())
+        function.refuse("finite numbers", f"{count} of {numbers.numel()} infinite or NaN")
+    return numbers
+
+
+def _generator(chance: np.random.Generator) -> torch.Generator:
+    return torch.Generator().manual_seed(int(chance.integers(2**63)))
+
+
+def _shown(found: Any) -> str:
+    """Describe the result of a user's function in a few words."""
+    if isinstance(found, torch.Tensor | np.ndarray):
+        return f"{type(found).__name__} of shape {list(found.shape)}"
+    return f"{found!r:.60}"

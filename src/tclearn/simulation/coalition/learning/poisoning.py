@@ -1,0 +1,161 @@
+"""Converts the faults of a scenario into the attacks of poisoning hospitals."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from tclearn.config.checks import Path, known_as
+from tclearn.config.errors import MisfitError
+from tclearn.config.faults import (
+    ALittle,
+    Backdoor,
+    Fault,
+    Gaussian,
+    InnerProduct,
+    LabelFlip,
+    Mimic,
+    MinMax,
+    MissedClass,
+    NotANumber,
+    OwnAttack,
+    Poison,
+    Scaling,
+    Scanner,
+    SignFlip,
+    Within,
+)
+from tclearn.config.recalls import RecallSection, ReportedBackdoor
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.attack import Attack, Target
+from tclearn.fl.data import Cohort
+from tclearn.ledger.poisoner_search import SearchStage
+
+from .plugins import attacks_of
+
+
+@dataclass(frozen=True, slots=True)
+class Poisoning:
+    """An attack of a hospital, with its rounds."""
+
+    attack: Attack
+    """The attack."""
+    first_round: int
+    """The first round in which it does."""
+    last_round: int | None
+    """The last; None to the end of the run."""
+    forges: bool = False
+    """Whether it exceeds the norm bound, and submits a forged proof."""
+    claims: int = 1
+    """The factor by which it overstates its sample count."""
+
+    grows: bool = False
+    """Whether its strength grows linearly with the rounds."""
+
+    evades: str | None = None
+    """Which part of a search it evades: see `Poison.evades`."""
+
+    stolen_key: bool = False
+    """Whether a thief attacks, for as long as the hospital's first key is valid."""
+
+    def pauses(self, stage: SearchStage) -> bool:
+        """Whether it pauses its attack at this stage of a search."""
+        if self.evades == "search":
+            return stage is not SearchStage.IDLE
+        return self.evades == "groups" and stage is SearchStage.GROUPS
+
+    def active(self, number: int) -> bool:
+        """Whether it attacks in a round."""
+        return self.first_round <= number and (self.last_round is None or number <= self.last_round)
+
+    def attack_in(self, number: int) -> Attack:
+        """Its attack in a round in which it is active."""
+        if not self.grows:
+            return self.attack
+        return replace(self.attack, strength=self.attack.strength * (number - self.first_round + 1))
+
+
+_MILLION = 1_000_000
+
+
+def poisonings_of(
+    faults: Sequence[Fault], cohort: Cohort
+) -> Mapping[NodeId, tuple[Poisoning, ...]]:
+    """The attacks of each poisoning hospital, with their rounds.
+
+    Raises:
+        MisfitError: An attack names a class or a feature that the data do not have.
+    """
+    found: dict[NodeId, tuple[Poisoning, ...]] = {}
+    for index, fault in enumerate(faults):
+        if isinstance(fault, Poison):
+            attacks = _attacks(fault, cohort, ("faults", index))
+            how = fault.from_round, fault.until_round, fault.forges, fault.claims
+            grows = isinstance(fault, Scanner)
+            made = [
+                Poisoning(each, *how, grows, fault.evades, fault.stolen_key) for each in attacks
+            ]
+            found[fault.hospital] = (*found.get(fault.hospital, ()), *made)
+    return found
+
+
+def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
+    match fault:
+        case LabelFlip():
+            return (Attack("label-flip", fault.fraction_ppm / _MILLION),)
+        case MissedClass():
+            target = Target(
+                _number(fault.called, cohort.class_names, "class", (*path, "called")),
+                _number(fault.missed, cohort.class_names, "class", (*path, "missed")),
+            )
+            return (Attack("missed-class", fault.fraction_ppm / _MILLION, target),)
+        case Backdoor():
+            hidden = Attack("backdoor", fault.fraction_ppm / _MILLION, _target(fault, cohort, path))
+            return (hidden, Attack("scaling", fault.factor)) if fault.factor != 1 else (hidden,)
+        case Scanner():
+            return (Attack("scanner", fault.noise),)
+        case SignFlip():
+            return (Attack("sign-flip", fault.factor),)
+        case Scaling():
+            return (Attack("scaling", fault.factor),)
+        case Gaussian():
+            return (Attack("gaussian", fault.sigma),)
+        case NotANumber():
+            return (Attack("nan"),)
+        case Mimic():
+            return (Attack("mimic"),)
+        case ALittle():
+            return (Attack("a-little", fault.deviations),)
+        case InnerProduct():
+            return (Attack("inner-product", fault.factor),)
+        case MinMax():
+            return (Attack("min-max"),)
+        case OwnAttack(file=name):
+            return attacks_of(name)
+        case Within():
+            return (Attack("within"),)
+        case _:
+            raise AssertionError(fault)
+
+
+def reported_targets(section: RecallSection | None, cohort: Cohort) -> list[Target]:
+    """The backdoors that a scenario reports to hospitals.
+
+    Raises:
+        MisfitError: A report names a class or a feature that the data do not have.
+    """
+    reports = enumerate(() if section is None else section.reported)
+    return [_target(each, cohort, ("recall", "reported", index)) for index, each in reports]
+
+
+def _target(backdoor: Backdoor | ReportedBackdoor, cohort: Cohort, path: Path) -> Target:
+    trigger = tuple(
+        (_number(name, cohort.feature_names, "feature", (*path, "trigger", name)), value)
+        for name, value in backdoor.trigger.items()
+    )
+    called = _number(backdoor.called, cohort.class_names, "class", (*path, "called"))
+    return Target(called, None, trigger)
+
+
+def _number(name: str, known: Sequence[str], what: str, path: Path) -> int:
+    if name not in known:
+        raise MisfitError(path, f"the data have no {what} '{name}'; {known_as(name, known)}")
+    return known.index(name)

@@ -1,0 +1,178 @@
+"""The privacy parameters of a scenario, and the privacy loss at the end of a run."""
+
+import math
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+import numpy as np
+
+from tclearn.config.errors import MisfitError
+from tclearn.config.faults import Poison
+from tclearn.config.learning_sections import PrivacySection
+from tclearn.config.notices import Leave
+from tclearn.config.scenario import Scenario
+from tclearn.fl.accountant import epsilon_of, group_epsilon, noise_for
+from tclearn.fl.data import Cohort, Samples
+from tclearn.fl.dp import Level, Privacy, patients_of, step_count
+from tclearn.fl.errors import SpecError
+from tclearn.fl.model import ModelSpec, parameter_count
+from tclearn.formatting.humanize import plural
+
+from ...engine.findings import Finding, Invariant, Status
+from .committed_data import CommittedData
+from .norms import Norm
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PrivacyLoss:
+    """An upper bound on the privacy loss from the updates of a run."""
+
+    level: Level
+    """The unit that is protected."""
+    delta: float
+    """The delta that goes with every epsilon here."""
+    epsilon: Mapping[str, float]
+    """By hospital that sent an update: the largest epsilon of any of its units."""
+    rows_max: int
+    """The most training rows that one patient has."""
+    patient_epsilon: float | None
+    """At level `record`, a bound for a patient with several rows; None where none is computed."""
+    weak_delta: tuple[str, ...]
+    """Hospitals with 1 / delta patients or more: publishing a patient would satisfy this delta."""
+    not_covered: tuple[str, ...]
+    """Other outputs of this run that depend on patients."""
+    budget: Finding
+    """The verdict on the invariant `budget`."""
+
+
+def privacy_of(
+    scenario: Scenario, model: ModelSpec, cohort: Cohort, norm: Norm | None
+) -> Privacy | None:
+    """The parameters of private training, if the scenario asks for it.
+
+    Raises:
+        MisfitError: They do not fit the data or the norm bound.
+    """
+    section = scenario.privacy
+    if section is None:
+        return None
+    level, sampling, steps = _level(section, cohort), 1.0, 1
+    if level != "hospital":
+        sampling = section.sampling_ppm / 1_000_000
+        steps = step_count(scenario.training.epochs, sampling)
+    delta = section.delta or 0.1 / min(len(_row_counts(share.train)) for share in cohort.shares)
+    updates = _planned_updates(scenario)
+    try:
+        noise = noise_for(section.epsilon, sampling, updates * steps, delta)
+    except SpecError as error:
+        raise MisfitError(("privacy",), str(error)) from None
+    found = Privacy(
+        level=level,
+        clip=section.clip,
+        noise=noise,
+        delta=delta,
+        sampling=sampling,
+        steps=steps,
+        updates_max=updates,
+    )
+    if level != "hospital":
+        _check_signal(section, found, parameter_count(model), cohort)
+    elif norm is not None and norm.quantizer.clip < (
+        longest := found.longest(parameter_count(model))
+    ):
+        what = f"expected at least {longest:.3g}, the length of a noised update"
+        raise MisfitError(("proof", "norm_bound"), f"{what}, found {norm.quantizer.clip:g}")
+    return found
+
+
+def _level(section: PrivacySection, cohort: Cohort) -> Level:
+    identified = cohort.global_set.patients is not None
+    if section.level == "patient" and not identified:
+        advice = "name their column in data.patient, or use 'record' if each has one row"
+        raise MisfitError(("privacy", "level"), f"the data identify no patients; {advice}")
+    return section.level or ("patient" if identified else "record")
+
+
+def _row_counts(samples: Samples) -> list[int]:
+    """The number of rows of each patient."""
+    return [int(each) for each in np.bincount(patients_of(samples))]
+
+
+def _planned_updates(scenario: Scenario) -> int:
+    """The updates that a hospital is expected to send.
+
+    Hospitals also send updates in a slot that its leader uses for a notice. In sequential training
+    their turns come more often once members have left.
+    """
+    slots = scenario.rounds + len(scenario.notices)
+    if scenario.training.scheme == "fedavg":
+        return slots
+    staying = len(scenario.founders) - sum(isinstance(each, Leave) for each in scenario.notices)
+    return min(scenario.rounds, -(-slots // max(staying, 1)))
+
+
+def _check_signal(section: PrivacySection, found: Privacy, parameters: int, cohort: Cohort) -> None:
+    """Check that the noise is shorter than all gradients of the smallest hospital together."""
+    by_row, steps = found.level == "record", found.updates_max * found.steps
+    fewest = min(len(each.train if by_row else _row_counts(each.train)) for each in cohort.shares)
+    if found.noise * math.sqrt(parameters * steps) > found.sampling * fewest * steps:
+        needed = f"epsilon {section.epsilon:g} needs noise {found.noise:.3g} times the clip"
+        why = f"which overwhelms the gradients of {plural(fewest, 'row' if by_row else 'patient')}"
+        raise MisfitError(("privacy", "epsilon"), f"{needed}, {why}; raise it, or merge hospitals")
+
+
+def privacy_loss(
+    scenario: Scenario,
+    privacy: Privacy | None,
+    cohort: Cohort,
+    sent: Mapping[str, int],
+    data: CommittedData | None = None,
+) -> PrivacyLoss | None:
+    """The privacy loss for these counts of updates by hospital; None without noise."""
+    if privacy is None:
+        return None
+    noise, sampling, delta = privacy.noise, privacy.sampling, privacy.delta
+    steps = {hospital: count * privacy.steps for hospital, count in sorted(sent.items()) if count}
+    trained = [share.train for share in cohort.shares]
+    if data is not None:  # the loss of a patient remains after a withdrawal
+        blocks = data.timeline.available(scenario.rounds)
+        trained = [each.at(blocks, 0) for each in data.timeline.train]
+    sets = zip(scenario.hospitals, trained, strict=True)
+    rows = {hospital: _row_counts(samples) for hospital, samples in sets if hospital in steps}
+    rows_max, of_patient = max(map(max, rows.values()), default=1), None
+    if privacy.level == "record" and rows_max > 1:
+        of_patient = group_epsilon(noise, sampling, max(steps.values()), delta, rows_max)
+    return PrivacyLoss(
+        level=privacy.level,
+        delta=delta,
+        epsilon={name: epsilon_of(noise, sampling, count, delta) for name, count in steps.items()},
+        rows_max=rows_max,
+        patient_epsilon=of_patient,
+        weak_delta=tuple(name for name, counts in rows.items() if delta * len(counts) >= 1),
+        not_covered=tuple(_not_covered(scenario, cohort)),
+        budget=_budget(sent, privacy.updates_max),
+    )
+
+
+def budget_findings(loss: PrivacyLoss | None) -> Mapping[Invariant, Finding]:
+    """The verdict on `budget`, in a run that has one."""
+    return {} if loss is None else {Invariant.BUDGET: loss.budget}
+
+
+def _budget(sent: Mapping[str, int], allowed: int) -> Finding:
+    for hospital, count in sorted(sent.items()):
+        if count > allowed:
+            reason = f"{hospital} sent {count} updates on a privacy budget of {allowed}"
+            return Finding(Status.VIOLATED, reason)
+    return Finding(Status.HELD, f"no hospital exceeded its budget of {plural(allowed, 'update')}")
+
+
+def _not_covered(scenario: Scenario, cohort: Cohort) -> Iterator[str]:
+    yield "G and L"
+    if len(cohort.root_set):
+        yield "the root set"
+    yield "row counts and data digests"
+    if len(cohort.test_set):
+        yield "results on T and their baselines"
+    if any(isinstance(fault, Poison) for fault in scenario.faults):
+        yield "the patients of poisoners"

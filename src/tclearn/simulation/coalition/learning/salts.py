@@ -1,0 +1,123 @@
+"""The salts of commitments to records: derived from the seed, or random and destroyed each round.
+
+Source: docs/records.md.
+"""
+
+import hashlib
+import secrets
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Protocol
+
+from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest, sha256
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.data import samples_digest
+from tclearn.fl.data.timeline import RecordSet
+from tclearn.ledger.format.data_blocks import SALT_SIZE, salted_root
+from tclearn.ledger.storage.salt_secrets import SaltSecrets
+
+Records = tuple[tuple[Digest, str], ...]
+"""The digest and the patient's id of each record."""
+
+
+class Salts(Protocol):
+    """The source of the salts of all hospitals."""
+
+    def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
+        """The root of a block of a set."""
+        ...
+
+    def round_root(self, train: RecordSet, number: int, listed: Records) -> Digest:
+        """The root of the records of a training set in a round."""
+        ...
+
+    def round_salts(self, train: RecordSet, number: int, count: int) -> bytes | None:
+        """The salts that open that root; None if they are destroyed."""
+        ...
+
+
+class SeedSalts:
+    """Salts that can be computed from the seed and all records of a set."""
+
+    def __init__(self, sets: Sequence[RecordSet], seed: int) -> None:
+        self._secrets = {each: _derived_secret(each, seed) for each in sets}
+
+    def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
+        """The root of a block of a set."""
+        return salted_root(listed, _salts(self._secrets[records], f"block {number}", len(listed)))
+
+    def round_root(self, train: RecordSet, number: int, listed: Records) -> Digest:
+        """The root of the records of a training set in a round."""
+        return salted_root(listed, self.round_salts(train, number, len(listed)))
+
+    def round_salts(self, train: RecordSet, number: int, count: int) -> bytes:
+        """The salts that open that root."""
+        return _salts(self._secrets[train], f"round {number}", count)
+
+
+class RandomSalts:
+    """Salts from each hospital's secrets. The first root of a round destroys all earlier salts.
+
+    A round that is played again, after `--resume` or in a replay, gets its recorded root.
+    """
+
+    def __init__(
+        self,
+        kept: Mapping[NodeId, SaltSecrets],
+        train: Mapping[NodeId, RecordSet],
+        local: Mapping[NodeId, RecordSet],
+    ) -> None:
+        self.kept = dict(kept)
+        """The current secrets of each hospital."""
+        self._owners = {each: node for sets in (train, local) for node, each in sets.items()}
+        self._local_sets = frozenset(local.values())
+
+    def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
+        """The root of a block of a set. A set without an owner is G."""
+        if (owner := self._owners.get(records)) is None:
+            secret = next(iter(self.kept.values())).global_blocks
+        else:
+            secret = self.kept[owner].own_blocks
+        purpose = f"{'local ' if records in self._local_sets else ''}block {number}"
+        return salted_root(listed, _salts(secret, purpose, len(listed)))
+
+    def round_root(self, train: RecordSet, number: int, listed: Records) -> Digest:
+        """The root of the records of a training set in a round."""
+        owner = self._owners[train]
+        if number not in (kept := self.kept[owner]).roots:
+            current = digest("tclearn/salt-ratchet/v1", kept.current)
+            root = salted_root(listed, _salts(current, f"round {number}", len(listed)))
+            self.kept[owner] = replace(kept, current=current, roots={**kept.roots, number: root})
+        return self.kept[owner].roots[number]
+
+    def round_salts(self, train: RecordSet, number: int, count: int) -> bytes | None:
+        """The salts that open that root; None if they are destroyed."""
+        kept = self.kept[self._owners[train]]
+        if number != max(kept.roots, default=None):
+            return None
+        return _salts(kept.current, f"round {number}", count)
+
+
+def drawn_secrets(hospitals: Sequence[NodeId]) -> Mapping[NodeId, SaltSecrets]:
+    """New secrets from the operating system."""
+    shared = _random_secret()
+    return {
+        node: SaltSecrets(
+            own_blocks=_random_secret(), global_blocks=shared, current=_random_secret(), roots={}
+        )
+        for node in hospitals
+    }
+
+
+def _random_secret() -> Digest:
+    return Digest(secrets.token_bytes(DIGEST_SIZE))
+
+
+def _derived_secret(records: RecordSet, seed: int) -> Digest:
+    """It depends on every record of the set: the seed alone, which is public, reveals nothing."""
+    withdrawals = sha256(records.withdrawn_from.astype("<i8").tobytes())
+    return digest("tclearn/record-salts/v1", [seed, samples_digest(records.samples), withdrawals])
+
+
+def _salts(secret: Digest, purpose: str, count: int) -> bytes:
+    return hashlib.shake_256(secret + purpose.encode()).digest(SALT_SIZE * count)

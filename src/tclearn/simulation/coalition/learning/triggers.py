@@ -1,0 +1,48 @@
+"""Triggers of recalled backdoors, and the check that keeps them out of later models."""
+
+from collections.abc import Iterable, Sequence
+
+from tclearn.fl.attack import Target
+from tclearn.fl.backdoor_detection import trigger_effect
+from tclearn.fl.model import Weights, from_bytes
+from tclearn.fl.validate import Reason, Validation
+from tclearn.ledger.format.notice import MILLION
+from tclearn.ledger.format.recall import Trigger
+
+from .plan import TrainingPlan
+
+
+def trigger_of(target: Target, limit_ppm: int) -> Trigger:
+    """A trigger in the integers of the ledger."""
+    features = sorted((column, round(value * MILLION)) for column, value in target.trigger)
+    return Trigger(target.label, tuple(features), limit_ppm)
+
+
+def target_of(trigger: Trigger) -> Target:
+    """A trigger of the ledger as it is applied to samples."""
+    features = tuple((column, value / MILLION) for column, value in trigger.features)
+    return Target(trigger.label, None, features)
+
+
+def fits(plan: TrainingPlan, trigger: Trigger) -> bool:
+    """Whether the class and the features of a trigger exist."""
+    last_column, _ = trigger.features[-1]
+    return trigger.label < plan.class_count and last_column < plan.model.input_count
+
+
+def obeys(plan: TrainingPlan, weights: Weights, triggers: Iterable[Trigger]) -> bool:
+    """Whether any of the triggers has more effect on G than its limit."""
+    return any(
+        trigger_effect(plan.model, weights, plan.global_set, target_of(each)) > each.limit
+        for each in triggers
+        if fits(plan, each)
+    )
+
+
+def guarded(
+    found: Validation, plan: TrainingPlan, file: bytes, triggers: Sequence[Trigger]
+) -> Validation:
+    """Refuse an otherwise acceptable candidate that brings a recalled backdoor back."""
+    if found.accept and triggers and obeys(plan, from_bytes(plan.model, file), triggers):
+        return Validation(Reason.BACKDOOR, found.scores)
+    return found

@@ -1,0 +1,371 @@
+"""Invariants, checked outside the hospitals at every event: held, violated or undecided.
+
+| invariant | held when |
+|---|---|
+| agreement | no two honest hospitals put different blocks at one height |
+| validity | every outcome is one that some honest hospital voted for and itself judged so |
+| chain | every honest replica is one unbroken chain |
+| termination | every correct hospital reaches the end record in time |
+| containment | no accepted model contains an update that was poisoned |
+| accountability | no honest hospital is convicted, or quarantined without cause |
+| learning | few rounds in a row are lost: see `lost_rounds` |
+
+Where updates are hidden, `simulation.coalition.monitor.secrecy` judges two more.
+
+An honest hospital follows the protocol: it may stop, be cut off or learn from poisoned data. A
+correct one also runs to the end; a blameless one is honest and poisons nothing. There is cause to
+quarantine it where enough other blameless ones refused each candidate that counts, and it had put
+each forward itself: its data are unlike theirs. The checker keeps its own copy of everything it
+judges by.
+"""
+
+from collections.abc import Mapping, Set
+from contextlib import suppress
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.quorums.sets import is_v_blocking
+from tclearn.consensus.statements import Growing, Proposal, Statement, Verdict, values_of
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.ledger import chain
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.evidence.verify import Conviction, Evidence, ForkEvidence, check_evidence
+from tclearn.ledger.format.block import Block, RecordType, core_hash
+from tclearn.ledger.format.body import candidate_digest
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.notice import Action, MembershipNotice
+from tclearn.ledger.reputation import refusal_of
+from tclearn.ledger.state import ChainState
+
+from ...engine.findings import CONDITIONAL, NOBODY, Finding, Invariant, Status
+from ...engine.trace import short
+from ..learning.poisoning import Poisoning
+from .defences import DefenceLog
+from .lost_rounds import LostRounds, Outages
+
+_AT_REST = "no events remain"
+_VOTED_ONCE = " (majority has no second vote, so a split vote is never resolved)"
+"""That protocol does not promise termination: ADR 0003."""
+
+_FORGET_EVERY = 32
+"""Blocks between two clean-ups, which keep the memory of a long run flat."""
+
+_JUDGED = tuple(invariant for invariant in Invariant if invariant not in CONDITIONAL)
+"""`simulation.coalition.monitor.secrecy` judges the others."""
+
+_HELD: Mapping[Invariant, str] = {
+    Invariant.AGREEMENT: "no two honest hospitals recorded different blocks at one height",
+    Invariant.VALIDITY: "every outcome is supported by an honest hospital's validation",
+    Invariant.CHAIN: "every honest replica is one unbroken chain",
+    Invariant.CONTAINMENT: "no poisoned update is part of an accepted model",
+    Invariant.ACCOUNTABILITY: "no evidence incriminates an honest hospital",
+}
+
+
+class InvariantChecker:
+    """Watches a run; ask for `findings` when it is over."""
+
+    def __init__(
+        self,
+        genesis: Block,
+        honest: Set[str],
+        correct: Set[str],
+        poisonings: Mapping[NodeId, tuple[Poisoning, ...]],
+        outages: Outages | None = None,
+    ) -> None:
+        """Watch from the genesis block on.
+
+        `honest` instances follow the protocol; `correct` ones also run to the end, and no fault can
+        stop them. `outages` says when hospitals are down or cut off; by default never.
+        """
+        self._honest = honest
+        self._correct = correct
+        self._poisonings = poisonings
+        self._blameless = {NodeId(hospital_of(each)) for each in honest} - poisonings.keys()
+        self._externalized: dict[int, tuple[Digest, str]] = {}
+        first = self._start = chain.start(genesis, core_hash(genesis.core))
+        self._chains: dict[str, ChainState] = dict.fromkeys(sorted(honest), first)
+        self._lost_rounds = LostRounds(first, outages or Outages())
+        self.defences = DefenceLog(first)
+        """The course of the adaptive bound and the search."""
+        self.genesis = genesis
+        """The first block of every replica."""
+        once = first.genesis.protocol == "majority"
+        self._at_rest = _AT_REST + (_VOTED_ONCE if once else "")
+        self.convicted: set[NodeId] = set()
+        """The hospitals that evidence has convicted so far."""
+        self.excluded: set[NodeId] = set()
+        """The hospitals whose statements conflict only by the protocol's own rule."""
+        self._grows = False
+        self.quarantined_honest: set[NodeId] = set()
+        """Blameless hospitals that were quarantined, with cause or without."""
+        self._recorded: dict[int, tuple[Digest, str, Block]] = {}
+        self._judged: set[tuple[int, Digest, bool]] = set()
+        self._voted: set[tuple[int, Digest]] = set()
+        self._refused_by: dict[tuple[int, Digest], set[NodeId]] = {}
+        self._refused_updates: dict[tuple[int, str], set[NodeId]] = {}
+        self._violations: dict[Invariant, Finding] = {}
+
+    def corrupted(self, hospital: NodeId) -> None:
+        """Exempt a hospital that an adversary has corrupted; its signatures stay on the ledger."""
+        self._honest = {each for each in self._honest if hospital_of(each) != hospital}
+        self._correct = {each for each in self._correct if hospital_of(each) != hospital}
+        self._blameless.discard(hospital)
+
+    def said(self, instance: str, statement: Statement) -> None:
+        """Note an honest hospital's own verdict or vote."""
+        if instance not in self._honest:
+            return
+        match statement:
+            case Verdict():
+                self._judged.add((statement.slot, statement.candidate, statement.accept))
+                for name, _ in statement.scores:
+                    refused_update = (statement.slot, name)
+                    refusers = self._refused_updates.setdefault(refused_update, set())
+                    refusers.add(NodeId(hospital_of(instance)))
+                if not statement.accept:
+                    refused = (statement.slot, statement.candidate)
+                    self._refused_by.setdefault(refused, set()).add(NodeId(hospital_of(instance)))
+            case Proposal():
+                pass  # says what is to be judged, and nothing about it
+            case _:
+                self._grows = self._grows or isinstance(statement, Growing)
+                self._voted.update((statement.slot, value) for value in values_of(statement))
+
+    def externalized(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
+        """Check a node's decision, which its hospital may not yet be able to record."""
+        if instance not in self._honest:
+            return
+        expected, first = self._externalized.setdefault(slot, (value, instance))
+        if value != expected:
+            self._violate(
+                Invariant.AGREEMENT,
+                f"in slot {slot} {first} decided {short(expected)} and {instance} decided "
+                f"{short(value)}",
+                time_us,
+            )
+
+    def appended(self, instance: str, block: Block, time_us: int) -> None:
+        """Check a block that a hospital appended to its replica."""
+        if instance not in self._honest:
+            return
+        self._check_agreement(instance, block, time_us)
+        self._check_quarantine(instance, block, time_us)
+        self._check_containment(instance, block, time_us)
+        self._check_chain(instance, block, time_us)
+        self._check_validity(instance, block, time_us)
+        height = block.core.height
+        if height % _FORGET_EVERY == 0 and all(
+            each.height >= height for each in self._chains.values()
+        ):
+            self._forget_settled()
+
+    def accused(self, instance: str, evidence: Evidence, time_us: int) -> Conviction | None:
+        """Check a hospital's evidence; None if it proves nothing."""
+        try:
+            return self._convict(evidence, time_us)
+        except Violation as violation:
+            if instance in self._honest:
+                reason = f"a hospital accused another with invalid evidence: {violation}"
+                self._violate(Invariant.ACCOUNTABILITY, reason, time_us)
+            return None
+
+    def findings(
+        self, *, still_running: bool, why: str = "when the run stopped,"
+    ) -> Mapping[Invariant, Finding]:
+        """The status of every invariant at the end of the run.
+
+        Without a correct hospital, every invariant that is not violated is undecided.
+        `still_running` says whether events remained, and `why` is the reason for stopping then.
+        """
+        if not self._correct:
+            return {invariant: self._violations.get(invariant, NOBODY) for invariant in _JUDGED}
+        findings = {
+            invariant: self._violations.get(invariant, Finding(Status.HELD, reason))
+            for invariant, reason in _HELD.items()
+        }
+        findings[Invariant.LEARNING] = self._lost_rounds.finding()
+        findings[Invariant.TERMINATION] = self._termination(why if still_running else None)
+        if self.convicted and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
+            names = ", ".join(sorted(self.convicted, key=natural))
+            reason = f"evidence proves {names} faulty, and no honest hospital"
+            findings[Invariant.ACCOUNTABILITY] = Finding(Status.HELD, reason)
+        if self._grows and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
+            reason = findings[Invariant.ACCOUNTABILITY].reason + self._of_growing()
+            findings[Invariant.ACCOUNTABILITY] = Finding(Status.HELD, reason)
+        return {invariant: findings[invariant] for invariant in _JUDGED}
+
+    def _of_growing(self) -> str:
+        """A remark on messages that cannot serve as evidence."""
+        names = ", ".join(sorted(self.excluded - self.convicted, key=natural))
+        by_own_rule = f", though the protocol's own rule excludes what {names} said"
+        return f"; the ledger takes no Growing messages as evidence{by_own_rule if names else ''}"
+
+    def _termination(self, why: str | None) -> Finding:
+        late = sorted(each for each in self._correct if not self._chains[each].ended)
+        if not late:
+            return Finding(Status.HELD, "every correct hospital reached the end block")
+        first = late[0]
+        where = f"{first} stopped at height {self._chains[first].height}"
+        others = f", and {len(late) - 1} more" if len(late) > 1 else ""
+        if why is not None:
+            return Finding(Status.UNDECIDED, f"{why} {where}{others}")
+        return Finding(Status.VIOLATED, f"{self._at_rest}, and {where}{others}")
+
+    def _check_agreement(self, instance: str, block: Block, time_us: int) -> None:
+        found = core_hash(block.core)
+        height = block.core.height
+        expected, first, ours = self._recorded.setdefault(height, (found, instance, block))
+        if found != expected:
+            # Further on, branches may name other keys: then it convicts that they part.
+            if self._longest.trust_at(height) == self._chains[instance].trust_at(height):
+                self.accused(instance, ForkEvidence(ours, block), time_us)
+            self._violate(
+                Invariant.AGREEMENT,
+                f"at height {height} {first} recorded {short(expected)} and {instance} "
+                f"recorded {short(found)} ({block.core.type.value})",
+                time_us,
+            )
+
+    def _convict(self, evidence: Evidence, time_us: int) -> Conviction:
+        """Check that evidence convicts only Byzantine hospitals.
+
+        Raises:
+            Violation: It proves nothing.
+        """
+        conviction = self._judge(evidence)
+        self.convicted.update(conviction.culprits)
+        innocent = sorted(set(conviction.culprits) & {hospital_of(each) for each in self._honest})
+        if innocent:
+            reason = f"evidence incriminates {', '.join(innocent)}, which followed the protocol"
+            self._violate(Invariant.ACCOUNTABILITY, reason, time_us)
+        return conviction
+
+    def _judge(self, evidence: Evidence) -> Conviction:
+        """Check evidence against each chain: after a fork, each has its own keys.
+
+        Raises:
+            Violation: It proves nothing.
+        """
+        longest_first = sorted(self._chains.values(), key=lambda each: -each.height)
+        *chains, last = longest_first or [self._start]
+        for state in chains:
+            with suppress(Violation):
+                return check_evidence(evidence, self.genesis, state.memberships)
+        return check_evidence(evidence, self.genesis, last.memberships)
+
+    @property
+    def _longest(self) -> ChainState:
+        """The longest chain of an honest hospital; the first block where there is none."""
+        return max(self._chains.values(), key=lambda each: each.height, default=self._start)
+
+    def _check_quarantine(self, instance: str, block: Block, time_us: int) -> None:
+        """Judge the quarantine of a blameless hospital by the candidates that the chain counts."""
+        notice = block.core.body
+        if not isinstance(notice, MembershipNotice) or notice.node not in self._blameless:
+            return
+        if notice.action is not Action.QUARANTINE or block.core.type is RecordType.REJECTED:
+            return
+        self.quarantined_honest.add(notice.node)
+        found = []
+        for counted in self._chains[instance].against(notice.node):
+            blocks = [self._recorded[each.height][2] for each in counted]
+            reasons = [self._no_cause(notice.node, block) for block in blocks]
+            found.append(
+                next(filter(None, reasons), None if counted else "with no candidate against it")
+            )
+        why = None if None in found else found[0]
+        if why is not None:
+            reason = f"{notice.node} was quarantined at height {block.core.height} {why}"
+            self._violate(Invariant.ACCOUNTABILITY, reason, time_us)
+
+    def _no_cause(self, node: NodeId, rejected: Block) -> str | None:
+        """Why a rejected candidate is no cause to quarantine a node; None if it is."""
+        core, body = rejected.core, rejected.core.body
+        where = f"for the candidate of height {core.height}"
+        match body:
+            case ModelCandidate(updates=(entry,)) if core.proposer == entry.author == node:
+                refusers = self._refused_by.get((core.slot, candidate_digest(body)), set())
+            case ModelCandidate(updates=entries) if core.type is RecordType.ACCEPTED and all(
+                entry.author != node for entry in entries
+            ):
+                refusers = self._refused_updates.get((core.slot, refusal_of(node)), set())
+            case _:
+                return f"{where}, which it did not train and propose alone"
+        refusers = refusers & self._blameless
+        trusted = self._longest.trust_at(core.slot).quorum_sets
+        judges = self._blameless & trusted.keys()
+        if any(is_v_blocking(trusted[each], refusers) for each in judges):
+            return None
+        names = ", ".join(sorted(refusers, key=natural)) or "nobody"
+        return f"{where}, which too few honest hospitals refused: {names}"
+
+    def _check_chain(self, instance: str, block: Block, time_us: int) -> None:
+        try:
+            state = self._chains[instance]
+            self._chains[instance] = chain.extend(state, block, core_hash(block.core))
+        except Violation as violation:
+            height = block.core.height
+            reason = f"{instance} broke its chain at height {height}: {violation}"
+            self._violate(Invariant.CHAIN, reason, time_us)
+        else:
+            self.defences.appended(block, self._chains[instance])
+            self._lost_rounds.appended(block, self._chains[instance], time_us)
+
+    def _check_validity(self, instance: str, block: Block, time_us: int) -> None:
+        """Check that an honest hospital voted for this, in line with its own verdict if any."""
+        core = block.core
+        body = core.body
+        judgement = None
+        if body is not None and not isinstance(body, Genesis):
+            accept = core.type is not RecordType.REJECTED
+            judgement = (core.slot, candidate_digest(body), accept)
+        voted = (core.slot, core_hash(core)) in self._voted
+        if not voted or (judgement is not None and judgement not in self._judged):
+            reason = (
+                f"{instance} recorded at height {core.height} a block of type {core.type} that no "
+                "honest hospital's validation supports"
+            )
+            self._violate(Invariant.VALIDITY, reason, time_us)
+
+    def _check_containment(self, instance: str, block: Block, time_us: int) -> None:
+        body = block.core.body
+        if block.core.type is not RecordType.ACCEPTED or not isinstance(body, ModelCandidate):
+            return
+        number = self._chains[instance].round_count + 1
+        stage = self._chains[instance].search.stage
+        for entry in body.updates:
+            attacks = [
+                each for each in self._poisonings.get(entry.author, ()) if each.active(number)
+            ]
+            if attacks and entry.author in self._chains[instance].rekeyed:
+                attacks = [each for each in attacks if not each.stolen_key]
+            if attacks and not any(each.pauses(stage) for each in attacks):
+                reason = (
+                    f"{instance} recorded at height {block.core.height} an accepted model with the "
+                    f"poisoned update of {entry.author}"
+                )
+                self._violate(Invariant.CONTAINMENT, reason, time_us)
+
+    def _forget_settled(self) -> None:
+        """Drop the slots that all honest replicas have passed, unless a quarantine needs them."""
+        states = self._chains.values()
+        floor = min(each.height for each in states)
+        counted = (each for state in states for each in (state.rejections, state.left_out))
+        cited = {each.height for by_node in counted for kept in by_node.values() for each in kept}
+
+        def is_needed(slot: int) -> bool:
+            return slot > floor or slot in cited
+
+        self._externalized = {at: each for at, each in self._externalized.items() if at > floor}
+        self._judged = {each for each in self._judged if each[0] > floor}
+        self._voted = {each for each in self._voted if each[0] > floor}
+        self._recorded = {at: each for at, each in self._recorded.items() if is_needed(at)}
+        self._refused_by = {at: by for at, by in self._refused_by.items() if is_needed(at[0])}
+        self._refused_updates = {
+            at: by for at, by in self._refused_updates.items() if is_needed(at[0])
+        }
+
+    def _violate(self, invariant: Invariant, reason: str, time_us: int) -> None:
+        self._violations.setdefault(invariant, Finding(Status.VIOLATED, reason, time_us))

@@ -1,0 +1,118 @@
+"""Passes the events of hospitals to the checkers, the recorder and the progress display."""
+
+from collections.abc import Callable, Set
+from dataclasses import dataclass, replace
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.statements import Statement, kind_of
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.evidence.files import Opening
+from tclearn.ledger.evidence.verify import (
+    Equivocation,
+    Evidence,
+    FalseProof,
+    FalseRowCount,
+    ForkEvidence,
+)
+from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.format.candidate import UpdateEntry
+
+from ...engine.clock import Clock
+from ...engine.directory import RunStore
+from ..learning.update_log import Origin
+from ..outcome import RoundRow
+from ..state.shared import RunSegment
+from .checker import InvariantChecker
+from .recorder import Recorder
+from .secrecy import SecrecyChecker
+from .stall import StallDetector
+
+Progress = Callable[[RoundRow], None]
+"""Called when a height is recorded for the first time."""
+
+
+@dataclass(slots=True)
+class RunMonitor:
+    """Observes the hospitals: keeps rows, checks invariants, reports progress."""
+
+    clock: Clock
+    stall: StallDetector
+    checker: InvariantChecker
+    recorder: Recorder
+    waiting: set[str]
+    """Correct instances that have not ended; where none is correct, all that have not."""
+    progress: Progress
+    directory: RunStore
+    segment: RunSegment
+    secrecy: SecrecyChecker | None
+    """The checker of secrecy, if updates are hidden."""
+
+    def begin_again(self, awaited: Set[str]) -> None:
+        """Wait for all instances again, after a barrier."""
+        self.waiting.update(awaited)
+        self.stall.interrupt()
+
+    def corrupted(self, hospital: NodeId) -> None:
+        """Stop waiting for a hospital that an adversary has corrupted."""
+        self.checker.corrupted(hospital)
+        self.waiting = {each for each in self.waiting if hospital_of(each) != hospital}
+
+    def externalized(self, instance: str, slot: int, value: Digest) -> None:
+        """A node decided."""
+        self.checker.externalized(instance, slot, value, self.clock.now_us)
+
+    def said(self, instance: str, statement: Statement) -> None:
+        """A hospital signed a statement of its own."""
+        self.stall.interrupt()
+        self.checker.said(instance, statement)
+        self.recorder.said(instance, statement, self.clock.now_us)
+
+    def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
+        """A hospital signed an update of its own."""
+        self.stall.interrupt()
+        if self.secrecy is not None and origin.integers is not None:
+            self.secrecy.submitted(slot, entry, origin.integers)
+        self.recorder.updates.submitted(instance, slot, entry, replace(origin, integers=None))
+
+    def appended(self, instance: str, block: Block, time_us: int) -> None:
+        """A hospital put a block on its replica."""
+        self.stall.interrupt()
+        self.checker.appended(instance, block, time_us)
+        if self.secrecy is not None:
+            self.secrecy.appended(block, time_us)
+        if block.core.type is RecordType.END or block.core.height == self.segment.until:
+            self.waiting.discard(instance)
+        row = self.recorder.appended(block, time_us)
+        if row is not None:
+            self.progress(row)
+
+    def excluded(self, node: NodeId) -> None:
+        """A node signed two statements that only the protocol's own rule forbids."""
+        self.checker.excluded.add(node)
+
+    def suspected(self, instance: str, nodes: tuple[NodeId, ...]) -> None:
+        """A hospital suspects one of some nodes of a false decryption share, without proof."""
+        self.recorder.suspect(nodes, instance)
+
+    def unopened(self, node: NodeId, slot: int, why: str) -> None:
+        """A hospital failed to recover the sum of a slot."""
+        if self.secrecy is not None:
+            self.secrecy.unopened(node, slot, why)
+
+    def accused(self, instance: str, evidence: Evidence) -> None:
+        """A hospital holds evidence that convicts a node by its own signature."""
+        conviction = self.checker.accused(instance, evidence, self.clock.now_us)
+        if conviction is None or isinstance(evidence, ForkEvidence):
+            return  # the checker finds forks for itself
+        (culprit,), slot, kind = conviction.culprits, conviction.slot, conviction.misconduct.value
+        if isinstance(evidence, Equivocation):
+            kind = kind_of(evidence.first.statement)
+        elif isinstance(evidence, FalseProof | FalseRowCount):
+            kind = "proof" if isinstance(evidence, FalseProof) else kind
+            self.recorder.updates.refused(instance, slot, evidence.entry)
+        elif isinstance(evidence, Opening) and self.secrecy is not None:
+            self.secrecy.settled(slot)
+        lie = f"{slot}-{culprit}-{kind}"
+        self.recorder.accuse(culprit, lie)
+        self.directory.keep_evidence(lie, evidence)

@@ -1,0 +1,226 @@
+"""Checks the invariants of secure aggregation: confidentiality, and exact sums.
+
+`confidentiality` uses what hospitals actually reveal, and what Byzantine hospitals hold: their
+pairwise seeds and the shares dealt to them. An honest update is exposed if all its masks are, or if
+recovered sums differ in that update alone. `opening` compares each total of an accepted model with
+the integers that its authors trained.
+
+A resumed run does not check again what was revealed before it was killed. Source:
+docs/secure-aggregation.md.
+"""
+
+from collections.abc import Collection, Iterator, Mapping
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.ledger import chain
+from tclearn.ledger.epochs import Epoch
+from tclearn.ledger.errors import BlobError
+from tclearn.ledger.format.block import Block, RecordType, core_hash
+from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.collection import OWN, CollectionCandidate
+from tclearn.ledger.secure_aggregation.messages import SeedMessage
+from tclearn.ledger.storage.stores import Blobs
+
+from ...adversaries import lying_hospitals
+from ...engine.findings import NOBODY, Finding, Invariant, Status
+from ..bootstrap import Coalition
+from ..learning.norms import Norm
+
+_WAITS: Final = 2
+"""Slots in which a collection waits for its model, at most."""
+
+
+class SecrecyChecker:
+    """Watches a run whose updates are hidden; ask for `findings` when it is over."""
+
+    def __init__(
+        self,
+        norm: Norm,
+        genesis: Block,
+        members: Collection[NodeId],
+        honest: Collection[NodeId],
+        files: Blobs,
+    ) -> None:
+        """Watch the `members` of all times, of whom the `honest` follow the protocol.
+
+        If the genesis has updates encrypted and not masked, they are claimed to be hidden from
+        Byzantine hospitals. `files` has the totals of accepted models.
+        """
+        self._norm, self._files = norm, files
+        self._chain = chain.start(genesis, core_hash(genesis.core))
+        self._epochs: list[Epoch] = []
+        self._honest = frozenset(honest)
+        self._liars = frozenset(members) - self._honest
+        self._trained: dict[UpdateEntry, tuple[int, NDArray[np.int64]]] = {}
+        self._shown: dict[tuple[int, frozenset[NodeId]], set[NodeId]] = {}
+        self._opened: dict[int, set[frozenset[NodeId]]] = {}
+        self._collected: set[int] = set()
+        self._violations: dict[Invariant, Finding] = {}
+        self._sums = 0
+        self._unopened: dict[int, set[str]] = {}
+        self._settled: set[int] = set()
+
+    def submitted(self, slot: int, entry: UpdateEntry, integers: NDArray[np.int64]) -> None:
+        """Note the integers behind an update."""
+        self._trained[entry] = slot, integers
+
+    def heard(self, message: object, time_us: int) -> None:
+        """Note the seeds, and the shares of seeds, that a hospital reveals."""
+        if not isinstance(message, SeedMessage):
+            return
+        earlier = (slot for slot in self._collected if slot < message.slot)
+        slot = max(earlier, default=message.slot - 1)
+        members = self._epoch(slot).said.members
+        everybody = set(members)
+        if message.own_seed:
+            self._shown[slot, frozenset({message.author})] = everybody
+        for partner, _ in message.pairs:
+            self._shown[slot, frozenset({message.author, partner})] = everybody
+        for author, number, _ in message.shares:
+            partners = [each for each in members if each != author]
+            secret = {author} if number == OWN else {author, partners[number - 1]}
+            self._shown.setdefault((slot, frozenset(secret)), set()).add(message.author)
+        self._check_masks(slot, time_us)
+
+    def unopened(self, node: NodeId, slot: int, why: str) -> None:
+        """Note a hospital's reason why the sum of a slot was not recovered."""
+        if node in self._honest:
+            self._unopened.setdefault(slot, set()).add(why)
+
+    def settled(self, slot: int) -> None:
+        """Note that the sum was recovered after all, or who corrupted it."""
+        self._settled.add(slot)
+
+    def appended(self, block: Block, time_us: int) -> None:
+        """Check a recovered sum."""
+        self._follow(block)
+        body = block.core.body
+        if isinstance(body, CollectionCandidate):
+            authors = frozenset(entry.author for entry in body.updates)
+            self._collected.add(block.core.slot)
+            opened = self._opened.setdefault(block.core.slot, set())
+            if authors not in opened:
+                opened.add(authors)
+                self._check_sets(opened, time_us)
+            return
+        if isinstance(body, ModelCandidate) and block.core.type is RecordType.ACCEPTED:
+            self._check_total(body, time_us)
+        last = block.core.slot - _WAITS
+        if isinstance(body, ModelCandidate):
+            self._settled.update(range(last, block.core.slot))
+        self._trained = {entry: each for entry, each in self._trained.items() if each[0] > last}
+
+    def findings(self) -> Mapping[Invariant, Finding]:
+        """The status of both invariants; secrecy only if it is claimed against insiders."""
+        held = {Invariant.OPENING: "; ".join(self._on_sums())}
+        if self._chain.genesis.masks:
+            held[Invariant.CONFIDENTIALITY] = f"no honest update is exposed to {self._who}"
+        return {
+            invariant: self._violations.get(
+                invariant, Finding(Status.HELD, reason) if self._honest else NOBODY
+            )
+            for invariant, reason in held.items()
+        }
+
+    def _follow(self, block: Block) -> None:
+        """Follow the first chain, if the ledger has forked."""
+        if block.core.prev == self._chain.head and not self._chain.ended:
+            before = self._chain.epoch
+            self._chain = chain.extend(self._chain, block, core_hash(block.core))
+            epoch = self._chain.epoch
+            if epoch is not None and (before is None or epoch.value != before.value):
+                self._epochs.append(epoch)
+
+    def _epoch(self, slot: int) -> Epoch:
+        """The keys that were valid in a slot."""
+        return next(each for each in reversed(self._epochs) if each.said.since <= slot)
+
+    def _on_sums(self) -> Iterator[str]:
+        """Report the recovered sums, and why the others failed."""
+        yield f"{self._sums} recovered sums match the trained updates"
+        lost: dict[str, list[str]] = {}
+        for slot in sorted(self._unopened.keys() - self._settled):
+            lost.setdefault(", ".join(sorted(self._unopened[slot])), []).append(str(slot))
+        for why, slots in lost.items():
+            which = "that of slot" if len(slots) == 1 else "those of slots"
+            yield f"{which} {', '.join(slots)} could not be recovered: {why}"
+
+    @property
+    def _who(self) -> str:
+        return ", ".join(sorted(self._liars, key=natural)) or "an eavesdropper"
+
+    def _check_masks(self, slot: int, time_us: int) -> None:
+        """Check that attackers can unmask only the sum of all honest updates."""
+        groups = [
+            group
+            for group in self._groups(slot)
+            if all(self._is_known(slot, frozenset({author})) for author in group)
+        ]
+        alone = next((group[0] for group in groups if len(group) == 1), None)
+        if alone is not None:
+            reason = f"all masks of {alone}'s update of slot {slot} are exposed to {self._who}"
+            self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
+        elif len(groups) > 1:
+            names = " and ".join(groups[0])
+            reason = f"the sum of {names} alone, of slot {slot}, is exposed to {self._who}"
+            self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
+
+    def _groups(self, slot: int) -> Iterator[list[NodeId]]:
+        """Yield the groups of honest hospitals that share secrets unknown to attackers."""
+        left = sorted(self._honest & set(self._epoch(slot).said.members))
+        while left:
+            group = [left.pop(0)]
+            for each in group:  # which grows
+                joined = [one for one in left if not self._is_known(slot, frozenset({each, one}))]
+                left = [one for one in left if one not in joined]
+                group += joined
+            yield group
+
+    def _is_known(self, slot: int, secret: frozenset[NodeId]) -> bool:
+        """Whether the revealed shares and the attackers' own suffice to recover a secret."""
+        shown = self._shown.get((slot, secret), set())
+        epoch = self._epoch(slot)
+        liars = self._liars & set(epoch.said.members)
+        return len(shown | liars) >= epoch.threshold
+
+    def _check_sets(self, opened: Collection[frozenset[NodeId]], time_us: int) -> None:
+        """Check that no combination of the sums of one slot reveals an honest update."""
+        honest = sorted(self._honest)
+        sums = np.array([[each in one for each in honest] for one in opened], float)
+        for node, alone in zip(honest, np.eye(len(honest)), strict=True):
+            if np.linalg.matrix_rank(np.vstack((sums, alone))) == np.linalg.matrix_rank(sums):
+                reason = f"the recovered sums of one slot reveal the update of {node}"
+                self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
+
+    def _check_total(self, body: ModelCandidate, time_us: int) -> None:
+        integers = [self._trained[entry][1] for entry in body.updates if entry in self._trained]
+        if body.total is None or len(integers) < len(body.updates):
+            return  # judged before, or the updates were lost when the run was killed
+        try:
+            found = self._norm.integers_in(self._files.get(body.total))
+        except BlobError:
+            return  # what a hospital cannot read is its replica's to report
+        self._sums += 1
+        for entry in body.updates:
+            del self._trained[entry]
+        if not np.array_equal(found, np.sum(integers, axis=0)):
+            names = ", ".join(entry.author for entry in body.updates)
+            reason = f"an accepted sum differs from the sum of the updates that {names} trained"
+            self._violate(Invariant.OPENING, reason, time_us)
+
+    def _violate(self, invariant: Invariant, reason: str, time_us: int) -> None:
+        self._violations.setdefault(invariant, Finding(Status.VIOLATED, reason, time_us))
+
+
+def secrecy_of(scenario: Scenario, coalition: Coalition, files: Blobs) -> SecrecyChecker | None:
+    """The checker of the secrecy of a run's updates; None if they travel in plaintext."""
+    norm, section = coalition.plan.norm, scenario.protection
+    if norm is None or section is None or section.aggregation == "clear":
+        return None
+    honest = set(coalition.nodes) - lying_hospitals(scenario.faults)
+    return SecrecyChecker(norm, coalition.genesis, coalition.nodes, honest, files)

@@ -1,0 +1,52 @@
+"""Detects that a run has stalled: only retransmissions remain.
+
+If messages can be lost, hospitals retransmit until a slot is decided, and SCP draws leaders for
+ever. The rule counts *turns*: a turn ends when every message, timer and computation scheduled at
+its start has happened. Nodes are deterministic and ignore repeated messages. In each turn SCP adds
+a leader, and a lagging hospital asks one more peer. With n instances, no new message can therefore
+follow n + 2 turns without one. With random loss, the rule adds enough turns for every
+retransmission to arrive, except with probability 10^-12. Turns count only after the scenario's last
+scheduled change.
+"""
+
+from collections.abc import Callable
+from math import ceil, log
+
+from ...engine.clock import Clock
+from ...engine.plan import RunPlan
+
+REST_US = 1_000_000
+"""The time after a new message in which no stall is searched for, to save work."""
+UNHEARD = 1e-12
+"""The probability that a retransmission never arrives, and a run wrongly counts as stalled."""
+
+
+class StallDetector:
+    """Detects that only retransmissions remain."""
+
+    def __init__(self, clock: Clock, plan: RunPlan, loss: Callable[[], float]) -> None:
+        """Take `loss`, the probability of losing a message for good on the worst link."""
+        self._clock = clock
+        self._loss = loss
+        self._instance_count = len(plan.configs)
+        self._turn_us = self._settled_us = plan.settled_us
+        self._quiet_count = 0
+
+    def interrupt(self) -> None:
+        """Note progress: a new statement or a new block."""
+        self._quiet_count = 0
+        self._turn_us = max(self._settled_us, self._clock.now_us + REST_US)
+
+    def is_stalled(self, next_us: int) -> bool:
+        """Whether only retransmissions remain; to be asked before each event, with its time."""
+        if next_us <= self._turn_us:
+            return False
+        self._quiet_count += 1
+        self._turn_us = max(next_us, self._clock.horizon_us)
+        return self._quiet_count > self._instance_count + 2 + _more_turns(self._loss())
+
+
+def _more_turns(loss: float) -> int:
+    """Turns until a question and its answer have got through, each repeated in every turn."""
+    unanswered = 1 - (1 - loss) ** 2
+    return ceil(log(UNHEARD) / log(unanswered)) if 0 < loss < 1 else 0

@@ -1,0 +1,116 @@
+"""Counts the traffic of each instance by purpose.
+
+The network counts by sender and receiver; the sums over both are equal.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from tclearn.crypto.channel import COPY_OVERHEAD
+from tclearn.ledger.wire import Purpose, WireMessage
+
+from ...engine.network import Network, Traffic
+
+
+class TrafficMeter:
+    """A network that counts the messages sent through it."""
+
+    def __init__(
+        self,
+        network: Network,
+        round_of: Callable[[int], int],
+        overhear: Callable[[str, tuple[str, ...], WireMessage], None] | None = None,
+        *,
+        sealed: bool = False,
+    ) -> None:
+        """Wrap a network; `sealed` messages are longer by the overhead of encryption.
+
+        The network's faults apply by round, so it is given `round_of` the slot of each message.
+        """
+        self._round_of = round_of
+        self._network = network
+        self._receivers: dict[str, Callable[[str, Any], None]] = {}
+        self._before: list[Mapping[tuple[str, str], Traffic]] = []
+        self._seal_bytes = COPY_OVERHEAD if sealed else 0
+        self._overhear = overhear
+        self._messages: Counter[tuple[str, Purpose]] = Counter()
+        self._sizes: Counter[tuple[str, Purpose]] = Counter()
+
+    @property
+    def sealed(self) -> bool:
+        """Whether messages are encrypted."""
+        return self._seal_bytes > 0
+
+    def connect(self, instance: str, receive: Callable[[str, Any], None]) -> None:
+        """Let an instance send and receive."""
+        self._receivers[instance] = receive
+        self._network.connect(instance, receive)
+
+    def switch_to(self, network: Network) -> None:
+        """Switch to another network; messages in flight are lost."""
+        self._before.append(self._network.traffic())
+        self._network = network
+        for instance, receive in self._receivers.items():
+            network.connect(instance, receive)
+
+    def send(
+        self,
+        sender: str,
+        receiver: str,
+        message: WireMessage,
+        size_bytes: int,
+        slot: int | None = None,
+    ) -> None:
+        """Put a message on its way."""
+        self.broadcast(sender, (receiver,), message, size_bytes, slot)
+
+    def broadcast(
+        self,
+        sender: str,
+        receivers: tuple[str, ...],
+        message: WireMessage,
+        size_bytes: int,
+        slot: int | None = None,
+    ) -> None:
+        """Send a message to each receiver in turn."""
+        if self._overhear is not None:
+            self._overhear(sender, receivers, message)
+        copies, purpose, parts = len(receivers), message.purpose, message.parts
+        self._messages[sender, purpose] += copies
+        self._sizes[sender, purpose] += (size_bytes - sum(parts.values())) * copies
+        for part, part_bytes in parts.items():
+            self._sizes[sender, part] += part_bytes * copies
+        if self._seal_bytes:
+            self._sizes[sender, Purpose.SEAL] += self._seal_bytes * copies
+        size_bytes += self._seal_bytes
+        number = None if slot is None else self._round_of(slot)
+        self._network.broadcast(sender, receivers, message, size_bytes, number)
+
+    def traffic(self) -> Mapping[tuple[str, str], Traffic]:
+        """The traffic so far, by sender and receiver."""
+        found = dict(self._network.traffic())
+        for earlier in self._before:
+            for pair, sent in earlier.items():
+                found[pair] = found.get(pair, Traffic()) + sent
+        return dict(sorted(found.items())) if self._before else found
+
+    def worst_loss(self) -> float:
+        """The probability that a message is lost for good, of the pair that loses most."""
+        return self._network.worst_loss()
+
+    def total(self) -> Traffic:
+        """The total traffic so far."""
+        total = self._network.total()
+        return sum((each for part in self._before for each in part.values()), start=total)
+
+    def sent(self, instance: str) -> Mapping[Purpose, Traffic]:
+        """The traffic of an instance so far, by purpose, in the order of the stages.
+
+        Models and proofs travel inside other messages and count as bytes alone.
+        """
+        return {
+            each: Traffic(self._messages[instance, each], self._sizes[instance, each])
+            for each in Purpose
+            if (instance, each) in self._sizes
+        }

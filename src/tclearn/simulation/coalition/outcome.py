@@ -1,0 +1,207 @@
+"""The result of a run: its rows, and the status of each invariant."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from tclearn.crypto.digest import Digest
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.recall import RECALL_PENDING
+from tclearn.ledger.poisoner_search import Search
+from tclearn.ledger.wire import Purpose
+
+from ..engine.findings import Ending, Finding, Invariant, Status
+from ..engine.network import Traffic
+from ..engine.payload import Work
+from .evaluation import OnTest
+from .learning.privacy import PrivacyLoss
+from .learning.update_log import UpdateRow
+
+
+@dataclass(frozen=True, slots=True)
+class RoundRow:
+    """One height of the ledger, as the first hospital to record it did."""
+
+    height: int
+    """Height, slot and round in one."""
+    type: RecordType
+    """The type of the block."""
+    proposer: str
+    """The proposer; empty if there was none."""
+    authors: tuple[str, ...]
+    """The authors of the candidate's updates."""
+    global_score: int | None
+    """The candidate's score on G, in millionths."""
+    global_loss: float | None
+    """Its mean cross-entropy on G (natural logarithm); None if it is no valid model."""
+    accept_count: int
+    """Verdicts for it in the seal."""
+    reject_reasons: Mapping[str, int]
+    """Verdicts against it, counted by reason."""
+    voter_count: int
+    """Votes in the certificate."""
+    decided_us: int
+    """Simulated time of the record."""
+    about: str = ""
+    """The subject of a notice, and its content."""
+    member_count: int = 0
+    """Members that could judge it."""
+
+
+@dataclass(frozen=True, slots=True)
+class DefenceRow:
+    """The ledger's rules for the updates of one round."""
+
+    bound_step: int
+    """The step of the adaptive bound."""
+    search: Search
+    """The state of the search."""
+    lacks_groups: bool
+    """Whether its model was rejected despite direction proofs, and no safe groups exist."""
+
+
+@dataclass(frozen=True, slots=True)
+class VerdictRow:
+    """One verdict of one hospital."""
+
+    slot: int
+    """The round."""
+    instance: str
+    """The validating instance."""
+    accept: bool
+    reason: str
+    global_score: int | None
+    """Score on G, in millionths."""
+    local_score: int | None
+    """Score on the hospital's own L, in millionths."""
+    time_us: int
+    """Simulated time."""
+
+
+@dataclass(frozen=True, slots=True)
+class InstanceRow:
+    """One instance at the end of a run."""
+
+    instance: str
+    """Its name."""
+    height: int
+    """Height of its replica."""
+    chain_head: Digest
+    """Core hash of its last block."""
+    ended: bool
+    """Whether that is an end record."""
+    signature_count: int
+    """Signatures it made."""
+    busy_us: int
+    """Simulated time it spent computing."""
+    sent: Traffic
+    """Its traffic."""
+
+
+@dataclass(frozen=True, slots=True)
+class StageRow:
+    """The computing time or the traffic of one instance in one stage of its work."""
+
+    instance: str
+    """Its name."""
+    stage: Work | Purpose
+    busy_us: int = 0
+    """Simulated time it spent computing."""
+    sent: Traffic = field(default_factory=Traffic)
+    """Its traffic; parts of other messages count as bytes alone."""
+    sealed: bool = False
+    """Whether messages are encrypted."""
+
+    @property
+    def clear_bytes(self) -> int:
+        """The bytes that an eavesdropper can read: all or none."""
+        return 0 if self.sealed else self.sent.size_bytes
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """The result of a run."""
+
+    scenario: str
+    """Its name."""
+    seed: int
+    """Its master seed."""
+    findings: Mapping[Invariant, Finding]
+    """The verdict on each invariant."""
+    expected: Mapping[Invariant, Status]
+    """The expectations of the scenario's author."""
+    rounds: tuple[RoundRow, ...]
+    """One row per height."""
+    verdicts: tuple[VerdictRow, ...]
+    """One row per verdict."""
+    updates: tuple[UpdateRow, ...]
+    """One row per submitted update."""
+    instances: tuple[InstanceRow, ...]
+    """One row per instance, in the order of their names."""
+    stages: tuple[StageRow, ...]
+    """One row per instance and stage that cost it anything."""
+    traffic: Mapping[tuple[str, str], Traffic]
+    """The traffic by sender and receiver."""
+    accused: Mapping[str, int]
+    """By node, the number of its violations that honest hospitals can prove."""
+    suspected: Mapping[str, tuple[str, ...]]
+    """The nodes that took part in every failed decryption, with their observers; this is no proof.
+    Nodes that cannot be told apart are named together."""
+    quarantined_honest: tuple[str, ...]
+    """Hospitals that were quarantined though they neither lied nor poisoned."""
+    first_score: int
+    """Score of the first model on G, in millionths."""
+    final_score: int
+    """Score on G of the model accepted last, in millionths."""
+    first_loss: float | None
+    """Mean cross-entropy of the first model on G."""
+    final_loss: float | None
+    """Mean cross-entropy on G of the model accepted last."""
+    chain_head: Digest
+    """Core hash of the last block, in the replica of the first hospital that is correct."""
+    trace_digest: Digest
+    """SHA-256 of the trace."""
+    event_count: int
+    """Lines in the trace."""
+    time_us: int
+    """Simulated time of the last event."""
+    ending: Ending
+    """The reason why the run stopped."""
+    reason: str
+    """The same in words, where it stopped before its end by itself; empty otherwise."""
+    stopped_by: int | None
+    """The signal that interrupted it."""
+    model: bytes
+    """The model accepted last."""
+    on_test: OnTest | None = None
+    """The scores of the last accepted model on T; None without T."""
+    privacy_loss: PrivacyLoss | None = None
+    """An upper bound on the privacy loss; None if updates are not noised."""
+    defences: tuple[DefenceRow, ...] = ()
+    """One row per round."""
+
+    @property
+    def accepted_count(self) -> int:
+        """Models accepted."""
+        return sum(row.type is RecordType.ACCEPTED for row in self.rounds)
+
+    @property
+    def rejected_count(self) -> int:
+        """Rounds whose candidate was rejected or never came."""
+        rejected = (row for row in self.rounds if row.type is RecordType.REJECTED and not row.about)
+        return sum(
+            bool(row.authors) or RECALL_PENDING not in row.reject_reasons for row in rejected
+        )
+
+    @property
+    def as_expected(self) -> bool:
+        """Whether every invariant came out as the scenario's author expects."""
+        return not self.unexpected
+
+    @property
+    def unexpected(self) -> tuple[Invariant, ...]:
+        """The invariants that did not."""
+        return tuple(
+            invariant
+            for invariant, finding in self.findings.items()
+            if self.expected[invariant] not in (finding.status, Status.ANY)
+        )

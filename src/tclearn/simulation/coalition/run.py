@@ -1,0 +1,316 @@
+"""Simulates one run of a founded coalition."""
+
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Protocol
+
+from tclearn.config.errors import MisfitError
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.messages import Input, Node, Output
+from tclearn.consensus.protocols.scp import forget_slots
+from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.errors import BlobError
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.storage.stores import Blobs
+
+from ..adversaries import expanded
+from ..engine.adversary_plugin import OwnAdversary
+from ..engine.clock import Clock, Scheduler
+from ..engine.context import RunContext
+from ..engine.directory import RunStore
+from ..engine.findings import Ending
+from ..engine.host import Host
+from ..engine.instances import InstanceConfig
+from ..engine.network import open_network
+from ..engine.nodes import judging_node
+from ..engine.plan import RunPlan, plan_of
+from ..engine.resume_point import Barrier
+from ..engine.trace import TraceWriter, Word
+from .barriers import is_over, judge_again, links_after
+from .bootstrap import Coalition, batch_training_of, files_key
+from .collect_results import End, conclude
+from .hospital.hospital import Hospital
+from .learning.plan import TrainingPlan
+from .learning.round_numbers import RoundNumbers
+from .monitor.checker import InvariantChecker
+from .monitor.lost_rounds import Outages
+from .monitor.recorder import Recorder
+from .monitor.run_monitor import Progress, RunMonitor
+from .monitor.secrecy import secrecy_of
+from .monitor.stall import StallDetector
+from .monitor.traffic_meter import TrafficMeter
+from .outcome import Outcome
+from .state.shared import RunSegment, Shared
+from .wire.verifier import Verifier
+
+Stopped = Callable[[], int | None]
+"""Asked before every event: the signal that asks the run to stop, if one came."""
+
+
+class Follower(Protocol):
+    """Observes a run in more detail than the trace."""
+
+    def stepped(
+        self, instance: str, time_us: int, event: Input, outputs: tuple[Output, ...]
+    ) -> None:
+        """A node has processed an input; its outputs are carried out after this call."""
+
+    def traced(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
+        """A line was added to the trace."""
+
+    def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
+        """An instance sent a message."""
+
+
+def simulate(
+    scenario: Scenario,
+    coalition: Coalition,
+    directory: RunStore,
+    progress: Progress,
+    stopped: Stopped,
+    follower: Follower | None = None,
+    barrier: Barrier | None = None,
+) -> Outcome:
+    """Run a scenario; its ledgers, models and trace are in ``directory`` when this returns.
+
+    A `follower` sees every event and changes none. With a `barrier`, the run resumes from there.
+
+    Raises:
+        StoreError: The run cannot be written.
+    """
+    if scenario.seals_files:
+        directory.seal(files_key(scenario, coalition))
+    run = _Simulation(expanded(scenario), coalition, directory, progress, follower, barrier)
+    hear = None if follower is None else follower.traced
+    kept_bytes = None if barrier is None else barrier.trace_bytes
+    with TraceWriter(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
+        run.open_hosts(trace, ledgers)
+        run.start(resumed=barrier is not None)
+        end = run.play(trace, stopped)
+    return run.outcome(trace, end)
+
+
+class _Simulation:
+    """The clock, network, monitor and hosts of one run."""
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        coalition: Coalition,
+        directory: RunStore,
+        progress: Progress,
+        follower: Follower | None,
+        barrier: Barrier | None,
+    ) -> None:
+        self._scenario, self._coalition, self._directory = scenario, coalition, directory
+        self._follower = follower
+        self._rounds = RoundNumbers()
+        self._verifier = Verifier(coalition.chain_id)
+        self._plan = plan = _plan_of(scenario, coalition, self._rounds)
+        self._clock = Clock(0 if barrier is None else barrier.time_us)
+        network = open_network(self._clock, links_after(plan.links, barrier))
+        self._meter = TrafficMeter(
+            network, self._rounds.of, self._overhear, sealed=scenario.seals_messages
+        )
+        self._awaited = plan.awaited or frozenset(scenario.instances)
+        every = scenario.ledger.barrier_every if plan.awaited else None
+        self._segment = RunSegment.after(barrier, every)
+        self._monitor = self._new_monitor(progress)
+        self._hosts: list[tuple[Host, Hospital]] = []
+
+    def _new_monitor(self, progress: Progress) -> RunMonitor:
+        scenario, coalition, plan = self._scenario, self._coalition, self._plan
+        outages = Outages(scenario.faults, scenario.network.gst_us)
+        loss_of = partial(_loss_on_g, coalition.plan, self._directory.models)
+        return RunMonitor(
+            clock=self._clock,
+            stall=StallDetector(self._clock, plan, self._meter.worst_loss),
+            checker=InvariantChecker(
+                coalition.genesis, plan.honest, plan.awaited, coalition.poisonings, outages
+            ),
+            recorder=Recorder(loss_of, len(scenario.founders)),
+            waiting=set(self._awaited),
+            progress=progress,
+            directory=self._directory,
+            segment=self._segment,
+            secrecy=secrecy_of(scenario, coalition, self._directory.models),
+        )
+
+    def _overhear(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
+        if self._follower is not None:
+            self._follower.sent(sender, receivers, message)
+        if self._monitor.secrecy is not None:
+            self._monitor.secrecy.heard(message, self._clock.now_us)
+
+    def open_hosts(self, trace: TraceWriter, ledgers: ExitStack) -> None:
+        """Make every instance, with files that `ledgers` closes."""
+        scenario, coalition, clock = self._scenario, self._coalition, self._clock
+        context = RunContext(
+            clock=clock,
+            network=self._meter,
+            externalized=self._monitor.externalized,
+            hear=trace.add,
+            patience_us=scenario.protocol.catch_up_us,
+            loses_messages=self._plan.loses_messages,
+        )
+        shared = Shared(
+            scenario=scenario,
+            coalition=coalition,
+            directory=self._directory,
+            batch=batch_training_of(scenario, coalition, self._rounds),
+            rounds=self._rounds,
+            verifier=self._verifier,
+            observer=self._monitor,
+            now=lambda: clock.now_us,
+            hear=trace.add,
+            segment=self._segment,
+            plan=self._plan,
+        )
+        for config in self._plan.configs:
+            hospital = Hospital(config, shared)
+            ledgers.callback(hospital.stop)
+            host = Host(config, context, hospital, partial(self._new_node, config, hospital))
+            self._hosts.append((host, hospital))
+
+    def _new_node(self, config: InstanceConfig, hospital: Hospital) -> Node:
+        """A consensus node with the quorum sets of the next slot; a liar may use its own."""
+        members, name, trust = hospital.replica.state.members, hospital.node, self._coalition.trust
+        own = None if config.interposer is None else config.interposer.trusts
+        if own is not None or name not in members.nodes or members.since != 1:
+            # The node of a non-member gets no input, so any quorum set serves.
+            declared = members.quorum_sets.get(name, next(iter(members.quorum_sets.values())))
+            trust = Trust({**members.quorum_sets, name: own or declared})
+        node = judging_node(self._scenario.protocol, name, trust)
+        if self._follower is None:
+            return node
+        return _Followed(node, config.instance, self._clock, self._follower)
+
+    def start(self, *, resumed: bool) -> None:
+        """Schedule the start of the user's adversary, if there is one, and then of the hosts."""
+        if self._plan.adversary is not None:
+            trust, seed = self._coalition.trust, self._scenario.seed
+            adversary = OwnAdversary(*self._plan.adversary, trust, seed, self._clock, self._held)
+            for host, _ in self._hosts:
+                adversary.join(host)
+            self._clock.call(0, adversary.start)
+        if resumed:
+            judge_again(self._hosts, self._monitor.checker, self._monitor.recorder, self._rounds)
+        for host, _ in self._hosts:
+            host.begin_again() if resumed else host.join()
+
+    def _held(self, hospital: NodeId, _: int, held: bool) -> None:
+        """A released hospital still counts as Byzantine: its signatures are on the ledger."""
+        if held:
+            self._monitor.corrupted(hospital)
+
+    def play(self, trace: TraceWriter, stopped: Stopped) -> End:
+        """Run from barrier to barrier until the run ends."""
+        end = _run(self._clock, self._monitor, self._scenario, stopped)
+        while end.ending is Ending.FINISHED and is_over(self._segment, self._hosts, self._awaited):
+            self._pass_barrier(trace)
+            end = _run(self._clock, self._monitor, self._scenario, stopped)
+        waits = self._plan.loses_messages or any(host.waits for host, _ in self._hosts)
+        if end.ending is Ending.STALLED and not waits:
+            return End(Ending.FINISHED)  # every retransmission has arrived
+        return end
+
+    def _pass_barrier(self, trace: TraceWriter) -> None:
+        """Stop all hosts, drop all pending events, and restart from the disks."""
+        for host, _ in self._hosts:
+            host.halt()
+        self._clock.forget()
+        self._verifier.forget()
+        forget_slots()
+        barrier = Barrier(self._segment.until or 0, self._clock.now_us, trace.mark())
+        self._directory.keep_barrier(barrier)
+        self._meter.switch_to(open_network(self._clock, links_after(self._plan.links, barrier)))
+        self._segment.advance()
+        self._monitor.begin_again(self._awaited)
+        for host, _ in self._hosts:
+            host.begin_again()
+
+    def outcome(self, trace: TraceWriter, end: End) -> Outcome:
+        """The result, without hospitals whose request to join was still open at the end."""
+        known = []
+        for host, hospital in self._hosts:
+            state = hospital.replica.state
+            if state.ended and hospital.node not in state.logs:
+                self._directory.forget(host.instance)
+            else:
+                known.append((host, hospital))
+        scenario, coalition, monitor = self._scenario, self._coalition, self._monitor
+        return conclude(scenario, coalition, monitor, known, self._meter, trace, self._awaited, end)
+
+
+def _plan_of(scenario: Scenario, coalition: Coalition, rounds: RoundNumbers) -> RunPlan:
+    plan = plan_of(
+        scenario.hospitals,
+        scenario.instances,
+        coalition.quorum_sets,
+        scenario.network,
+        scenario.faults,
+        scenario.seed,
+    )
+    if plan.adversary is not None and scenario.ledger.barrier_every is not None:
+        path = ("ledger", "barrier_every")
+        raise MisfitError(path, "an adversary's state cannot be resumed; remove it")
+    configs = (
+        each
+        if each.interposer is None
+        else replace(each, interposer=replace(each.interposer, round_of=rounds.of))
+        for each in plan.configs
+    )
+    return replace(plan, configs=tuple(configs))
+
+
+@dataclass(frozen=True, slots=True)
+class _Followed:
+    """A node whose steps a follower observes."""
+
+    node: Node
+    instance: str
+    clock: Scheduler
+    follower: Follower
+
+    def step(self, event: Input, /) -> tuple[Output, ...]:
+        outputs = self.node.step(event)
+        self.follower.stepped(self.instance, self.clock.now_us, event, outputs)
+        return outputs
+
+
+def _run(clock: Clock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped) -> End:
+    """Run events until none is new, the time is up, or a signal arrives.
+
+    Once the correct hospitals are done, the others get one proposal timeout: messages in flight
+    arrive, witnesses cosign the last checkpoints, and a lagging hospital reaches its end.
+    """
+    limit_us = scenario.time_limit_us
+    signal: int | None = None
+    done = stalled = False
+
+    def interrupted(next_us: int) -> bool:
+        nonlocal limit_us, signal, done, stalled
+        signal = stopped()
+        if not monitor.waiting and not done:
+            done = True
+            limit_us = min(limit_us, clock.now_us + scenario.protocol.proposal_timeout_us)
+        stalled = not done and monitor.stall.is_stalled(next_us)
+        return signal is not None or stalled or next_us > limit_us
+
+    clock.play(interrupted)
+    if signal is not None:
+        return End(Ending.INTERRUPTED, signal)
+    if stalled:
+        return End(Ending.STALLED)
+    return End(Ending.FINISHED if clock.quiet or done else Ending.TIME_LIMIT)
+
+
+def _loss_on_g(plan: TrainingPlan, blobs: Blobs, candidate: ModelCandidate) -> float | None:
+    """The loss of a recorded candidate on G: an observer's measurement, which no hospital sees."""
+    try:
+        return plan.global_loss(blobs.get(candidate.model.file))
+    except BlobError:
+        return None  # a gap in a table; what a hospital cannot read is its replica's to report

@@ -1,0 +1,187 @@
+"""Signs, cosigns and stores the checkpoints of hospitals' logs.
+
+As an owner, a hospital periodically signs a checkpoint of its Merkle log and requests cosignatures.
+As a witness, it cosigns only a checkpoint that extends the last cosigned one, and records that on
+disk before it sends the cosignature. Source: C2SP tlog-witness.
+"""
+
+from collections.abc import Mapping
+from functools import lru_cache
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PrivateKey, PublicKey
+from tclearn.crypto.merkle import verify_consistency
+from tclearn.crypto.merkle_log import MerkleLog
+from tclearn.ledger.format.checkpoint import (
+    Checkpoint,
+    Cosignature,
+    Note,
+    cosign,
+    format_note,
+    log_origin,
+    verify_cosignature,
+)
+from tclearn.ledger.format.note_fields import CheckpointError
+from tclearn.ledger.storage.segments import WITNESS_STATE_FILE
+from tclearn.ledger.storage.sign_state import WitnessState
+from tclearn.ledger.storage.stores import LedgerStore
+
+from ..wire.messages import CosignatureMessage, HeadMessage
+
+_SECOND_US = 1_000_000
+_NO_ROOT = Digest(bytes(32))
+
+_verify_owner = lru_cache(maxsize=256)(verify_cosignature)
+"""Every witness verifies the same signature of an owner; the program does it once."""
+_verify_extension = lru_cache(maxsize=256)(verify_consistency)
+"""And most verify the same proof."""
+
+
+class Cosigner:
+    """Signs and cosigns checkpoints for one hospital."""
+
+    def __init__(
+        self,
+        node: NodeId,
+        key: PrivateKey,
+        witnesses: Mapping[NodeId, PublicKey],
+        chain_id: Digest,
+        store: LedgerStore,
+    ) -> None:
+        """Open the hospital's state as a witness.
+
+        Raises:
+            StoreError: When it cannot be kept in ``store``, the hospital's ledger.
+        """
+        self.signature_count = 0
+        """Checkpoint signatures made."""
+        self._node = node
+        self._name = log_origin(chain_id, node)
+        self._key = key
+        self._witnesses = witnesses
+        self._chain_id = chain_id
+        self._store = store
+        self._seen = WitnessState(store.guard(WITNESS_STATE_FILE), durable=False)
+        self._acknowledged: dict[NodeId, int] = {}
+        self._head: Checkpoint | None = None
+        self._cosignatures: dict[NodeId, Cosignature] = {}
+        self._requests: dict[int, HeadMessage] = {}
+        """The requests to cosign the head, by the size that the witness has cosigned."""
+        self._written_count = 0
+
+    @property
+    def key(self) -> PublicKey:
+        """Its checkpoint key."""
+        return self._key.public_key
+
+    def close(self) -> None:
+        """Write the new cosignatures to disk, and release the files.
+
+        Raises:
+            StoreError: When it cannot be written.
+        """
+        try:
+            self.keep_head()
+        finally:
+            self._seen.close()
+
+    # As the owner of a log
+
+    def sign_head(self, log: MerkleLog, time_us: int) -> None:
+        """Sign the checkpoint of this log, and store it next to the ledger.
+
+        Raises:
+            StoreError: When it cannot be written.
+        """
+        self.keep_head()  # the last cosignatures of the head before
+        origin = log_origin(self._chain_id, self._node)
+        self._head = Checkpoint(origin, log.size, log.root())
+        self._cosignatures = {self._node: self._cosign(self._head, time_us)}
+        self._requests = {}
+        self._written_count = 0
+        self._store.mark_head(format_note(Note(self._head, (self._cosignatures[self._node],))))
+
+    def keep_head(self) -> None:
+        """Write the newest checkpoint to disk, with its cosignatures so far.
+
+        This is not done for each cosignature: a killed process loses some, and can ask again.
+
+        Raises:
+            StoreError: When it cannot be written.
+        """
+        head = self._head
+        if head is None or self._written_count == len(self._cosignatures):
+            return
+        self._written_count = len(self._cosignatures)
+        signatures = tuple(each for _, each in sorted(self._cosignatures.items()))
+        self._store.keep_head(head.size, format_note(Note(head, signatures)))
+
+    def head_for(self, witness: NodeId, log: MerkleLog) -> HeadMessage | None:
+        """The request to a witness; None without a checkpoint, or if it would not cosign.
+
+        It would not if it has cosigned already, or if it claims to have cosigned a longer log: a
+        twin's, or this hospital's before a crash.
+        """
+        head, old_size = self._head, self._acknowledged.get(witness, 0)
+        if head is None or witness in self._cosignatures or not 0 <= old_size <= head.size:
+            return None
+        if old_size not in self._requests:
+            proof = log.consistency_proof(old_size, head.size) if old_size else ()
+            own = self._cosignatures[self._node]
+            self._requests[old_size] = HeadMessage(self._node, head, own, old_size, proof)
+        return self._requests[old_size]
+
+    def receive(self, answer: CosignatureMessage) -> bool:
+        """Process an answer; return whether to ask the witness again, from another size.
+
+        Raises:
+            CheckpointError: When it is no cosignature of our head by that witness.
+            StoreError: When it cannot be written.
+        """
+        head, witness = self._head, answer.witness
+        if head is None or answer.origin != head.origin or witness not in self._witnesses:
+            return False
+        if answer.cosignature is None:
+            again = self._acknowledged.get(witness, 0) != answer.size <= head.size
+            self._acknowledged[witness] = answer.size
+            return again
+        self._acknowledged[witness] = max(self._acknowledged.get(witness, 0), answer.size)
+        if answer.size != head.size:
+            return False  # of a head that is no longer the newest
+        name = log_origin(self._chain_id, witness)
+        verify_cosignature(self._witnesses[witness], name, head, answer.cosignature)
+        self._cosignatures[witness] = answer.cosignature
+        if len(self._cosignatures) == len(self._witnesses):
+            self.keep_head()
+        return False
+
+    # As a witness of others
+
+    def witness(self, message: HeadMessage, time_us: int) -> CosignatureMessage:
+        """Cosign a checkpoint if it extends the one that this witness cosigned last.
+
+        Raises:
+            CheckpointError: When the owner did not sign it.
+            MerkleError: When the log was rewritten: the head is not consistent with the last one.
+            ConflictError: When it is older than, or contradicts, the last one.
+            StoreError: When the new state cannot be kept; nothing is signed then.
+        """
+        head, owner = message.checkpoint, message.owner
+        origin = log_origin(self._chain_id, owner)
+        if owner not in self._witnesses or head.origin != origin:
+            raise CheckpointError(f"the log of a node of this chain, {owner}", head.origin)
+        _verify_owner(self._witnesses[owner], origin, head, message.cosignature)
+        last_size, last_root = self._seen.latest(head.origin) or (0, _NO_ROOT)
+        if last_size != message.old_size:
+            return CosignatureMessage(self._node, head.origin, last_size, None)
+        if last_size:
+            _verify_extension(last_size, head.size, message.proof, last_root, head.root)
+        self._seen.advance(head.origin, head.size, head.root)
+        cosignature = self._cosign(head, time_us)
+        return CosignatureMessage(self._node, head.origin, head.size, cosignature)
+
+    def _cosign(self, head: Checkpoint, time_us: int) -> Cosignature:
+        self.signature_count += 1
+        # Seconds are counted from 1: a timestamp of 0 would not say that no larger log was seen.
+        return cosign(self._key, self._name, head, 1 + time_us // _SECOND_US)

@@ -1,0 +1,176 @@
+"""The evidence that a hospital holds, and the authors that it would quarantine.
+
+A leader with such a motion proposes it instead of a model, and training continues with the next
+leader. Each hospital checks a notice independently: evidence against the genesis, a quarantine
+against its own verdicts. It supports a quarantine only if it rejected the models itself, so a few
+hospitals that reject everything cannot exclude an honest author.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+
+from tclearn.consensus.messages import Validated
+from tclearn.consensus.statements import REASON_SOUND, Proposal, Statement
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.evidence.files import Opening, attested
+from tclearn.ledger.evidence.verify import (
+    Equivocation,
+    Evidence,
+    FalseProof,
+    FalseRowCount,
+    SignedUpdate,
+    TwoUpdates,
+    check_exhibit,
+    encode_evidence,
+    notice_of,
+)
+from tclearn.ledger.format.block import Block, RecordType, core_hash
+from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.notice import NO_SUBJECT, Action, EvidenceNotice, MembershipNotice
+from tclearn.ledger.membership import Membership
+from tclearn.ledger.state import ChainState
+
+from ..wire.messages import Draft, Motion, StatementMessage, UpdateMessage
+
+NOTICE_REASON = "notice"
+"""Reason of a verdict on a notice that this hospital cannot confirm."""
+
+
+_Said = tuple[int, Digest, Digest, UpdateEntry]
+"""A signed update: slot, parent, base, entry."""
+
+
+class EvidencePool:
+    """Open motions of one hospital."""
+
+    def __init__(self, node: NodeId, genesis: Block, tell: Callable[[Evidence], None]) -> None:
+        """Start empty; `tell` is called with all evidence that the hospital finds."""
+        self._node = node
+        self._genesis = genesis
+        self._tell = tell
+        self._evidence: dict[NodeId, Evidence] = {}
+        self._updates: dict[NodeId, tuple[_Said, bytes]] = {}
+
+    def convict(self, first: Signed[Statement], second: Signed[Statement]) -> None:
+        """Make evidence of two statements that one node signed, and keep it; never of its own."""
+        if first.node != self._node:
+            self._keep(first.node, Equivocation(core_hash(self._genesis.core), first, second))
+
+    def accuse_of_update(self, message: UpdateMessage, parent: Digest) -> None:
+        """Keep an update that its author should not have signed as evidence."""
+        entry, place = message.entry, (message.slot, parent, message.base)
+        signed = (core_hash(self._genesis.core), *place, entry, message.signature)
+        body = self._genesis.core.body
+        committed = body.row_counts if isinstance(body, Genesis) else {}
+        if committed and entry.sample_count > committed.get(entry.author, 0):
+            self._keep(entry.author, FalseRowCount(*signed))
+        else:
+            self._keep(entry.author, FalseProof(*signed, message.proof))
+
+    def compare_updates(self, message: StatementMessage | UpdateMessage, parent: Digest) -> None:
+        """Keep the update that each author signed for the open slot; a second one convicts it.
+
+        `message` is an update, or a proposal with some, whose signatures were checked. `parent` is
+        the core hash of the block before the slot.
+        """
+        for base, entry, signature in _updates_in(message):
+            said = message.slot, parent, base, entry
+            first = self._updates.get(entry.author)
+            if first is None or first[0][0] != message.slot:
+                self._updates[entry.author] = said, signature
+            elif first[0] != said and entry.author != self._node:
+                chain_id = core_hash(self._genesis.core)
+                pair = TwoUpdates(
+                    SignedUpdate(chain_id, *first[0], first[1]),
+                    SignedUpdate(chain_id, *said, signature),
+                )
+                if attested(pair.first) != attested(pair.second):
+                    self._keep(entry.author, pair)
+
+    def _keep(self, culprit: NodeId, evidence: Evidence) -> None:
+        self._evidence.setdefault(culprit, evidence)
+        self._tell(evidence)
+
+    def keep(self, evidence: Opening, state: ChainState) -> None:
+        """Keep evidence from a dispute until it is on the chain, unless it convicts this node."""
+        for culprit in notice_of(evidence, self._genesis, state.memberships).culprits:
+            if culprit != self._node:
+                self._keep(culprit, evidence)
+
+    def settle(self, block: Block) -> None:
+        """Close the motions that a block has recorded."""
+        body = block.core.body
+        if block.core.type is RecordType.EVIDENCE and isinstance(body, EvidenceNotice):
+            for culprit in body.culprits:
+                self._evidence.pop(culprit, None)
+
+    def next_motion(self, state: ChainState) -> Motion | None:
+        """A notice that this hospital would propose now."""
+        for culprit in sorted(self._evidence):
+            if culprit in state.excluded:
+                continue
+            evidence = self._evidence[culprit]
+            found = notice_of(evidence, self._genesis, state.memberships)
+            return found, encode_evidence(evidence), ()
+        for author in sorted(state.rejections.keys() | state.left_out.keys()):
+            if self._would_quarantine(author, state):
+                reason = self._reason(author, state)
+                return MembershipNotice(Action.QUARANTINE, author, NO_SUBJECT, reason), b"", ()
+        return None
+
+    def judge(self, slot: int, digest: Digest, draft: Draft, state: ChainState) -> Validated:
+        """This hospital's verdict on another's notice."""
+        sound = self._confirms(draft, state)
+        return Validated(slot, digest, sound, REASON_SOUND if sound else NOTICE_REASON, ())
+
+    def _confirms(self, draft: Draft, state: ChainState) -> bool:
+        notice = draft.candidate
+        if isinstance(notice, EvidenceNotice):
+            known = state.excluded.issuperset(notice.culprits)
+            return not known and _shows(draft.file, notice, self._genesis, state.memberships)
+        if isinstance(notice, MembershipNotice) and notice.action is Action.QUARANTINE:
+            return self._would_quarantine(notice.node, state)
+        return False  # what its hospital has not seen for itself it does not confirm
+
+    def _would_quarantine(self, author: NodeId, state: ChainState) -> bool:
+        """Whether the rule allows it, and this hospital rejected every candidate that counts."""
+        return author not in state.excluded and bool(self._reason(author, state))
+
+    def _reason(self, author: NodeId, state: ChainState) -> str:
+        """Why this hospital would quarantine an author; empty if it would not."""
+        words = ("of its candidates were rejected", "of its updates were refused")
+        for counted, what in zip(state.against(author), words, strict=True):
+            enough = len(counted) >= state.genesis.quarantine_after > 0
+            if enough and all(self._node in each.refused_by for each in counted):
+                return f"{len(counted)} {what}, the last at height {counted[-1].height}"
+        return ""
+
+
+def _updates_in(
+    message: StatementMessage | UpdateMessage,
+) -> Iterator[tuple[Digest, UpdateEntry, bytes]]:
+    """Yield the updates that a message shows: base, entry and signature."""
+    if isinstance(message, UpdateMessage):
+        yield message.base, message.entry, message.signature
+    elif message.draft is not None and isinstance(message.signed.statement, Proposal):
+        candidate, seals = message.draft.candidate, message.draft.attestations
+        for shown in message.draft.submitted:
+            yield from _updates_in(shown)
+        if isinstance(candidate, ModelCandidate | CollectionCandidate):
+            # Of a model from hidden updates the authors signed for the collection.
+            for entry, seal in zip(candidate.updates, seals, strict=False):
+                yield candidate.base, entry, seal.signature
+
+
+def _shows(
+    file: bytes, notice: EvidenceNotice, genesis: Block, history: Sequence[Membership]
+) -> bool:
+    try:
+        check_exhibit(file, notice, genesis, history)
+    except Violation:
+        return False
+    return True

@@ -1,0 +1,200 @@
+"""A hospital from one start to the next crash: its open files, its keys and its memory.
+
+A crash leaves only the disk: the ledger, and what was signed and cosigned. The next incarnation
+starts from there.
+"""
+
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
+from functools import partial
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.secure_aggregation.keys import EpochKeys
+from tclearn.ledger.secure_aggregation.keystore import KeptKeys
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.budget import BudgetBook
+from tclearn.ledger.storage.decryption_log import SumState
+from tclearn.ledger.storage.own_updates import OwnUpdates
+from tclearn.ledger.storage.recent_blobs import RecentBlobs
+from tclearn.ledger.storage.record_list import RECORDS_FILE, encode_record_list
+from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
+from tclearn.ledger.storage.segments import (
+    BUDGET_FILE,
+    EPOCH_KEYS_FILE,
+    OWN_UPDATES_FILE,
+    SIGN_STATE_FILE,
+    SUM_STATE_FILE,
+)
+from tclearn.ledger.storage.sign_state import SignState
+
+from ...engine.instances import InstanceConfig
+from ...engine.payload import Cost, Passed, Work
+from ...engine.trace import Word
+from ..bootstrap import learner_of
+from ..learning.learner import Learner
+from ..wire.messages import Draft, StatementMessage
+from ..wire.signer import Signer
+from .cosigner import Cosigner
+from .evidence_pool import EvidencePool
+from .kept_proposal import read_proposal, write_proposal
+from .memory import Memory
+from .replica import LiveReplica
+from .shared import Shared
+
+
+class Incarnation:
+    """One running instance of a hospital."""
+
+    def __init__(self, config: InstanceConfig, shared: Shared) -> None:
+        """Open the files of the instance, and continue from their contents."""
+        coalition = shared.coalition
+        self.config = config
+        self.shared = shared
+        self.node = node = NodeId(hospital_of(config.instance))
+        self.signing: Cost = {Work.SIGN: coalition.costs.sign_us}
+        """The simulated time of one signature."""
+        self.signature_count = 0
+        """Statements and updates signed."""
+        self.memory = Memory()
+        self.evidence = EvidencePool(
+            node, coalition.genesis, partial(shared.observer.accused, config.instance)
+        )
+        self.kept_keys: KeptKeys | None = None
+        """The keys that it shares with other members, if the scenario needs any."""
+        self.opened_sums: SumState | None = None
+        """The encrypted sums that it has opened or asked for, if updates are encrypted."""
+        self.budget: BudgetBook | None = None
+        """The privacy budget that it has spent, if updates are noised."""
+        self.own_updates: OwnUpdates | None = None
+        """The updates that it has signed, if it watches for a leaked key."""
+        with ExitStack() as files:
+            self._open_files(files)
+            self.learner = self._restored_learner()
+            self.apply_consent()
+            self._follow_epoch()
+            self._files = files.pop_all()
+
+    def _open_files(self, files: ExitStack) -> None:
+        """Open the ledger and the guards; `runtime.barrier` explains why they are not synced."""
+        node, coalition, directory = self.node, self.shared.coalition, self.shared.directory
+        store = directory.store(self.config.instance)
+        blobs = RecentBlobs(directory.models, self.shared.recent_files)
+        self.replica = LiveReplica(store, blobs, coalition.genesis, coalition.first_model.file)
+        files.callback(self.replica.close)
+        chain_id = self.replica.state.chain_id
+        keys = (coalition.keys[node], *coalition.later_keys.get(node, ()))
+        signed = SignState(store.guard(SIGN_STATE_FILE), durable=False)
+        self.signer = Signer(node, keys, chain_id, signed)
+        files.callback(self.signer.close)
+        witness_key = coalition.witness_keys[node]
+        self.cosigner = Cosigner(node, witness_key, coalition.witnesses, chain_id, store)
+        files.callback(self.cosigner.close)
+        if coalition.plan.privacy is not None:
+            self.budget = BudgetBook(store.guard(BUDGET_FILE), durable=False)
+            files.callback(self.budget.close)
+        if (recall := self.shared.scenario.recall) is not None and "key" in recall.watch:
+            self.own_updates = OwnUpdates(store.guard(OWN_UPDATES_FILE), durable=False)
+            files.callback(self.own_updates.close)
+        if node in coalition.sum_keys:
+            self.opened_sums = SumState(store.guard(SUM_STATE_FILE), durable=False)
+            files.callback(self.opened_sums.close)
+        if node in coalition.first_secrets:
+            first = coalition.first_secrets[node]
+            self.kept_keys = KeptKeys(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
+            files.callback(self.kept_keys.close)
+
+    def _restored_learner(self) -> Learner:
+        """A learner with the acceptance thresholds that follow from the ledger."""
+        shared, replica, coalition = self.shared, self.replica, self.shared.coalition
+        learner = learner_of(shared.scenario, coalition, self.config.instance, shared.batch)
+        learner.set_threshold(replica.model, replica.best_score)
+        if coalition.plan.thresholds.history:
+            pairs = reversed(replica.tried)
+            learner.remember((replica.file_of(base), replica.file_of(file)) for base, file in pairs)
+        return learner
+
+    def note(self, event: str, **words: Word) -> None:
+        """Write a line of the trace."""
+        self.shared.hear(self.shared.now(), event, self.config.instance, words)
+
+    @property
+    def decides(self) -> bool:
+        """Whether it is a member, and holds the key that the others know."""
+        return self.replica.state.members.nodes.get(self.node) == self.signer.key
+
+    @property
+    def masks(self) -> EpochKeys | None:
+        """The keys that mask its updates; None if they are not masked, or it has no keys."""
+        masked = self.replica.state.genesis.masks
+        return self.kept_keys.keys if masked and self.kept_keys is not None else None
+
+    def keep_proposal(self, signed: Signed[Statement], draft: Draft | None) -> None:
+        """Write a proposal to disk before signing anything that follows from it.
+
+        Otherwise the draft would be lost if all hospitals crashed after voting.
+        """
+        if draft is None:
+            return
+        for file in draft.files:
+            self.replica.blobs.put(file)
+        self.signer.keep_proposal(signed.statement.slot, write_proposal(signed, draft))
+
+    def proposals(self, slot: int) -> Iterator[Passed]:
+        """Yield the stored proposals of a slot, which are received and checked again."""
+        for content in self.signer.proposals(slot):
+            signed, draft = read_proposal(content, self.replica.blobs)
+            yield Passed(StatementMessage(signed, draft, size_bytes=0))
+
+    def append(self, block: Block, files: Sequence[bytes]) -> None:
+        """Append a block to the replica; an accepted model sets the next threshold."""
+        before, tried = self.replica.state, len(self.replica.tried)
+        self.replica.append(block, files)
+        for _, candidate in self.replica.tried[tried:]:
+            self.learner.tried(self.replica.file_of(candidate))
+        if before.holdings is not None:
+            self._keep_record_list(block, before)
+        elif self.replica.state.models is not before.models:
+            self.learner.set_threshold(self.replica.model, self.replica.best_score)
+        self.apply_consent()
+        self._follow_epoch()
+        self.signer.forget_before(block.core.height, ended=self.replica.state.ended)
+
+    def _keep_record_list(self, block: Block, before: ChainState) -> None:
+        """Store the opening of this hospital's commitment in a block, replacing the last one."""
+        body, data = block.core.body, self.shared.coalition.data
+        entries = body.updates if isinstance(body, ModelCandidate) else ()
+        if data is None or all(each.author != self.node for each in entries):
+            return
+        if (listed := data.record_list(self.node, before)) is not None:
+            content = encode_record_list(listed)
+            self.shared.directory.keep_private(self.config.instance, RECORDS_FILE, content)
+
+    def _follow_epoch(self) -> None:
+        """Use the keys of the ledger's current epoch, also to encrypt files."""
+        epoch = self.replica.state.epoch
+        if epoch is not None and self.kept_keys is not None:
+            self.kept_keys.follow(epoch.said)
+            if self.kept_keys.keys is not None:
+                self.replica.blobs.seal(self.kept_keys.keys.files)
+
+    def apply_consent(self) -> None:
+        """Use only the records that the ledger and the patients allow in the next round."""
+        if (data := self.shared.coalition.data) is not None:
+            if (secrets := data.renew_salts(self.node, self.replica.state)) is not None:
+                content = encode_salt_secrets(secrets)
+                self.shared.directory.keep_private(self.node, SALTS_FILE, content, durable=True)
+            self.learner.follow_data(data, self.replica.state, self.replica.file_of)
+            return
+        learner, consented = self.learner, self.replica.state.consented
+        left = consented.get(learner.node, learner.train_count)
+        if left < learner.train_count:
+            learner.keep(left)
+
+    def close(self) -> None:
+        """Release the files."""
+        self._files.close()

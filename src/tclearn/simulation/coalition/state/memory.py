@@ -1,0 +1,63 @@
+"""What a hospital carries from one slot to the next without writing it to disk."""
+
+from dataclasses import dataclass, field
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.update import Update
+from tclearn.ledger.secure_aggregation.masking import MaskedContribution
+from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
+
+
+@dataclass(slots=True)
+class Training:
+    """An update whose simulated training time is running, or has passed."""
+
+    key: str
+    """The key of the `Compute` effect that ends it."""
+    slot: int
+    """The open slot, or the next one with `training.pipeline`."""
+    base: Digest
+    """Tensor digest of the model that it starts from."""
+    update: Update
+    """The result."""
+    done: bool = False
+    """Whether its time has passed."""
+
+
+@dataclass(slots=True)
+class UnmaskingProgress:
+    """How far the recovery of a masked sum has come; it can take several slots."""
+
+    opening: CollectionOpening
+    """The seeds, shares and answers received so far."""
+    late: frozenset[NodeId] = frozenset()
+    """Authors that missed a deadline."""
+
+    @property
+    def owing(self) -> frozenset[NodeId]:
+        """Authors that have not sent a message that is due."""
+        dispute = self.opening.dispute
+        asked = dispute.unanswered or dispute.unseen if self.opening.failed else frozenset()
+        return asked or self.opening.closed
+
+
+@dataclass(slots=True)
+class Memory:
+    """The state that a slot leaves to later ones, besides ledger and pools. A crash erases it."""
+
+    training: Training | None = None
+    """The newest training that is not signed yet."""
+    training_count: int = 0
+    """Trainings started."""
+    hidden: MaskedContribution | None = None
+    """The hospital's last masked update, for a dispute."""
+    unmasking: UnmaskingProgress | None = None
+    """The recovery of the last masked sum."""
+    unreliable_holders: set[NodeId] = field(default_factory=set)
+    """Key-share holders that were silent or suspected; they are asked last."""
+
+    @property
+    def silent(self) -> frozenset[NodeId]:
+        """Authors whose silence blocked the last masked sum, or the dispute about it."""
+        return frozenset() if self.unmasking is None else self.unmasking.late & self.unmasking.owing

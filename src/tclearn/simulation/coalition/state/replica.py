@@ -1,0 +1,147 @@
+"""One hospital's replica of the ledger while the run goes on: chain state, segments, models."""
+
+from collections.abc import Iterator, Sequence
+from itertools import islice
+
+from tclearn.crypto.merkle import leaf_hash
+from tclearn.crypto.merkle_log import MerkleLog
+from tclearn.ledger import chain
+from tclearn.ledger.format.block import Block, core_hash, decode_block, encode_block, files_of
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.model import ModelFile
+from tclearn.ledger.secure_aggregation.messages import CollectionFiles
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.stores import Blobs, LedgerStore
+
+
+class LiveReplica:
+    """A ledger that only its hospital appends to; nothing is appended that breaks the chain."""
+
+    def __init__(self, store: LedgerStore, blobs: Blobs, genesis: Block, file: bytes) -> None:
+        """Start a replica with its genesis and the first model's file, or continue one.
+
+        Raises:
+            StoreError: When it cannot be written or read.
+            Violation: When what is there is not a chain that begins with ``genesis``.
+            BlobError: When a model that it names is not there.
+        """
+        self.state: ChainState = chain.start(genesis, core_hash(genesis.core))
+        """The chain after the last block."""
+        self.model: bytes = file
+        """The file of the model last accepted."""
+        self.collection: Block | None = None
+        """The last block that collects hidden updates."""
+        self.log = MerkleLog()
+        """The log over the exact bytes of the records."""
+        self.tried: list[tuple[ModelFile, ModelFile]] = []
+        """Each candidate since the first accepted model, with the current model at its time."""
+        self._collected: CollectionFiles | None = None
+        self._store = store
+        self.blobs = blobs
+        """The files that records name."""
+        store.open()
+        try:
+            self.blobs.put(file)
+            self._load(genesis)
+        except BaseException:
+            store.close()
+            raise
+
+    @property
+    def cut_bytes(self) -> int:
+        """Bytes of an unfinished write that a crash had left, and that opening cut off."""
+        return self._store.cut_bytes
+
+    def append(self, block: Block, files: Sequence[bytes]) -> None:
+        """Write the next block to disk, with the files that it names.
+
+        Raises:
+            Violation: When the block does not fit the chain.
+            StoreError: When it cannot be written.
+        """
+        state = chain.extend(self.state, block, core_hash(block.core))
+        for file in files:
+            self.blobs.put(file)
+        self._write(encode_block(block))
+        self._advance(state, block)
+
+    def collection_files(self) -> CollectionFiles | None:
+        """The files of the collection that waits for its model; None where there is none.
+
+        Raises:
+            BlobError: When one is not there.
+        """
+        if self.state.collection is None:
+            return None
+        if self._collected is not None:
+            return self._collected
+        candidate, get = self.state.collection.candidate, self.blobs.get
+        self._collected = CollectionFiles(
+            get(candidate.masked),
+            {each.author: get(each.proof) for each in candidate.updates if each.proof is not None},
+            {each.author: get(each.update) for each in candidate.updates},
+        )
+        return self._collected
+
+    def blocks_after(self, height: int, count: int) -> Iterator[tuple[bytes, tuple[bytes, ...]]]:
+        """Yield the payloads of the next blocks after a height, each with the files that it names.
+
+        Raises:
+            StoreError: When they cannot be read.
+            BlobError: When a file is not there.
+        """
+        for payload in islice(self._store.payloads(), height + 1, height + 1 + count):
+            block, _ = decode_block(payload)
+            yield payload, tuple(map(self.blobs.get, files_of(block)))
+
+    def blocks(self) -> Iterator[Block]:
+        """Yield all blocks, read again from the disk.
+
+        Raises:
+            StoreError: When they cannot be read.
+        """
+        return (decode_block(payload)[0] for payload in self._store.payloads())
+
+    def _load(self, genesis: Block) -> None:
+        """Load the blocks on the disk; if there are none, write the genesis."""
+        payloads = list(self._store.payloads())
+        if not payloads:
+            self._write(encode_block(genesis))
+            return
+        self.log.append(leaf_hash(payloads[0]))
+        for payload in payloads[1:]:
+            block, value = decode_block(payload)
+            self.log.append(leaf_hash(payload))
+            self._advance(chain.extend(self.state, block, value), block)
+
+    @property
+    def best_score(self) -> int | None:
+        """The best global score of the models in use, in millionths; None before the first."""
+        last = self.state.models[-1]
+        return last.best_score if last.height else None
+
+    def file_of(self, model: ModelFile) -> bytes:
+        """The file of a model that the chain names.
+
+        Raises:
+            BlobError: When it is not there.
+        """
+        return self.blobs.get(model.file)
+
+    def _advance(self, state: ChainState, block: Block) -> None:
+        body = block.core.body
+        if isinstance(body, ModelCandidate) and self.best_score is not None:
+            self.tried.append((self.state.model, body.model))
+        if state.model != self.state.model:
+            self.model = self.file_of(state.model)
+        if state.collection is not None and state.collection.value == state.head:
+            self.collection = block
+        self.state, self._collected = state, None
+
+    def _write(self, payload: bytes) -> None:
+        self._store.append(payload)
+        self.log.append(leaf_hash(payload))
+
+    def close(self) -> None:
+        """Release the files."""
+        self._store.close()

@@ -1,0 +1,98 @@
+"""The state that all hospitals of a run share, and the interface of their observer."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Protocol
+
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.evidence.verify import Evidence
+from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.storage.recent_blobs import RecentFiles
+
+from ...engine.directory import RunStore
+from ...engine.plan import RunPlan
+from ...engine.resume_point import Barrier
+from ...engine.trace import Hear
+from ..bootstrap import Coalition
+from ..learning.batch_training import BatchTraining
+from ..learning.round_numbers import RoundNumbers
+from ..learning.update_log import Origin
+from ..wire.verifier import Verifier
+
+
+class Observer(Protocol):
+    """Observes the hospitals, and never influences them."""
+
+    def said(self, instance: str, statement: Statement) -> None:
+        """A hospital signed a statement of its own."""
+
+    def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
+        """A hospital signed an update of its own."""
+
+    def appended(self, instance: str, block: Block, time_us: int) -> None:
+        """A hospital put a block on its replica."""
+
+    def accused(self, instance: str, evidence: Evidence) -> None:
+        """A hospital holds evidence that convicts a node by its own signature."""
+
+    def excluded(self, node: NodeId) -> None:
+        """A hospital holds two statements of a node that only the protocol's own rule forbids."""
+
+    def suspected(self, instance: str, nodes: tuple[NodeId, ...]) -> None:
+        """A hospital suspects one of some nodes of a false decryption share, without proof."""
+
+    def unopened(self, node: NodeId, slot: int, why: str) -> None:
+        """A hospital failed to recover the sum of a slot."""
+
+
+@dataclass(slots=True)
+class RunSegment:
+    """The part of a run up to the next barrier."""
+
+    every: int | None
+    """Blocks from one barrier to the next; None for no barriers."""
+    until: int | None
+    """The height at which all stop."""
+
+    @classmethod
+    def after(cls, barrier: Barrier | None, every: int | None) -> "RunSegment":
+        """The segment after a barrier, or the first one."""
+        begun = 0 if barrier is None else barrier.height
+        return cls(every, None if every is None else begun + every)
+
+    def advance(self) -> None:
+        """Go on to the next barrier."""
+        if self.until is not None and self.every is not None:
+            self.until += self.every
+
+
+@dataclass(frozen=True, slots=True)
+class Shared:
+    """The state that all hospitals of a run share."""
+
+    scenario: Scenario
+    """The scenario, with its splits expanded."""
+    coalition: Coalition
+    """Data, keys and genesis block. A hospital reads only its own data and private keys."""
+    directory: RunStore
+    """The storage of all hospitals."""
+    batch: BatchTraining
+    """Trains the hospitals of a round side by side."""
+    rounds: RoundNumbers
+    """The round of each slot, by which faults begin and end."""
+    verifier: Verifier
+    """Checks signatures and proofs, with one cache for all hospitals."""
+    observer: Observer
+    now: Callable[[], int]
+    """The simulated time, in microseconds."""
+    hear: Hear
+    """Receives the lines of the trace."""
+    segment: RunSegment
+    """The part of the run up to the next barrier."""
+    plan: RunPlan
+    """The run's plan; hospitals use it only to know whether they retransmit."""
+    recent_files: RecentFiles = field(default_factory=RecentFiles)
+    """The newest models and proofs of `directory`."""

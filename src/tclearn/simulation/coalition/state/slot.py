@@ -1,0 +1,177 @@
+"""The context of one hospital in one slot.
+
+It is made when the slot opens. Everything that contributes, aggregates or exchanges messages in the
+slot is built from it alone, and is dropped with it.
+"""
+
+from collections.abc import Iterator
+
+from tclearn.consensus.messages import Propose
+from tclearn.consensus.statements import Proposal, Statement, sort_of
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.block import Block, Core, core_hash
+from tclearn.ledger.format.body import Candidate, candidate_digest
+from tclearn.ledger.format.notice import MembershipNotice
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.seal_verification import authority, violation_in
+
+from ...engine.payload import Effects
+from ..wire.block_builder import (
+    absent_core,
+    accepted_core,
+    refusal_of_change,
+    rejected_core,
+    seal_of,
+)
+from ..wire.messages import Draft, UpdateMessage
+from .incarnation import Incarnation
+
+DRAFTS_MAX = 4
+"""Drafts of one slot that are kept: a correct leader makes one."""
+SIGNED_MAX = 100_000
+"""Signed statements of one slot that are kept."""
+
+
+class Slot:
+    """The chain before the slot, the hospital's tools, and the drafts and statements so far."""
+
+    def __init__(self, mine: Incarnation) -> None:
+        """Open the slot after the last block, with the statements signed before a crash."""
+        shared, state = mine.shared, mine.replica.state
+        self.number = state.height + 1
+        self.state = state
+        """The chain before the slot."""
+        self.model = mine.replica.model
+        """The file of the current model."""
+        self.leader = state.leader
+        self.node = mine.node
+        self.leads = self.leader == self.node
+
+        self.mine = mine
+        """Files, keys and memory, which outlive the slot."""
+        self.config = mine.config
+        self.learner = mine.learner
+        self.learner.follow(state.search.stage, state.bound_step, self.model)
+        self.learner.rekeyed = self.node in state.rekeyed
+        self.signer = mine.signer
+        self.scenario = shared.scenario
+        self.costs = shared.coalition.costs
+        self.verifier = shared.verifier
+        self.observer = shared.observer
+        self.now = shared.now
+        self.timeout_us = shared.scenario.protocol.proposal_timeout_us
+        """The wait for the candidate."""
+
+        core = absent_core(state, self.timeout_us)
+        self.absent = core_hash(core)
+        """The value that is decided if no candidate arrives."""
+        self.outcomes: dict[Digest, tuple[Core, Draft | None]] = {self.absent: (core, None)}
+        """The core and the draft behind each value."""
+        self.drafts: dict[Digest, Draft] = {}
+        """Drafts by the value that accepts them; a correct leader makes one."""
+        self.candidates: dict[Digest, Draft] = {}
+        """The first draft of each candidate, by its digest."""
+        self.signed = {(each.node, each.statement): each for each in mine.signer.said(self.number)}
+        """Statements in the order of their arrival."""
+        self.proposed = False
+        """Whether this hospital has used its turn as the leader."""
+
+    def propose(
+        self,
+        candidate: Candidate,
+        file: bytes = b"",
+        attestations: tuple[NodeSeal, ...] = (),
+        *,
+        proofs: tuple[bytes, ...] = (),
+        total: bytes = b"",
+        pledges: tuple[bytes, ...] = (),
+        submitted: tuple[UpdateMessage, ...] = (),
+    ) -> Effects:
+        """Put a candidate to the vote. The arguments are the fields of its `Draft`."""
+        self.proposed = True
+        core = accepted_core(self.state, candidate, self.now(), self.node)
+        values = core_hash(core), core_hash(rejected_core(core))
+        proposal = Propose(self.number, candidate_digest(candidate), *values)
+        draft = Draft(core, candidate, file, attestations, proofs, total, pledges, submitted)
+        self.keep_draft(draft, proposal)
+        return (proposal,)
+
+    def accuse_of_update(self, message: UpdateMessage) -> None:
+        """Keep a signed update with a false row count or a false proof as evidence."""
+        self.mine.note("accuse", node=message.entry.author)
+        self.mine.evidence.accuse_of_update(message, self.state.head)
+
+    def keep(self, signed: Signed[Statement]) -> bool:
+        """Keep a statement; False if there is no room."""
+        if len(self.signed) >= SIGNED_MAX:
+            return False
+        self.signed.setdefault((signed.node, signed.statement), signed)
+        return True
+
+    def keep_draft(self, draft: Draft, proposal: Proposal | Propose) -> bool:
+        """Keep a proposal's draft with its values; return whether it is new and there was room."""
+        if len(self.drafts) >= DRAFTS_MAX or proposal.accepted in self.drafts:
+            return False
+        self.drafts[proposal.accepted] = draft
+        self.candidates.setdefault(proposal.candidate, draft)
+        self.outcomes[proposal.accepted] = draft.core, draft
+        self.outcomes[proposal.rejected] = rejected_core(draft.core), draft
+        return True
+
+    def draft_of(self, statement: Statement) -> Draft | None:
+        """The draft of a proposal; None for other statements."""
+        return self.drafts.get(statement.accepted) if isinstance(statement, Proposal) else None
+
+    def proposal_of(self, value: Digest) -> Signed[Statement] | None:
+        """The proposal by which a candidate is accepted with this value, if its draft is here."""
+        for signed in self.signed.values():
+            statement = signed.statement
+            if isinstance(statement, Proposal) and statement.accepted == value:
+                return None if self.draft_of(statement) is None else signed
+        return None
+
+    @property
+    def values(self) -> tuple[Digest, ...]:
+        """The known values that the slot may decide.
+
+        With a draft these are the values for an accepted, a rejected and an absent candidate;
+        without one, only the last.
+        """
+        absent, *named = self.outcomes
+        return (*named[:2], absent)
+
+    def recordable(self, value: Digest) -> tuple[Block, tuple[bytes, ...]] | None:
+        """The decided block with its files, once the statements here prove it to an auditor.
+
+        A decision may overtake the proposal, the verdicts or the votes that it rests on.
+        """
+        if value not in self.outcomes:
+            return None
+        core, draft = self.outcomes[value]
+        state, known = self.state, authority(self.state, self.node)
+        if isinstance(core.body, MembershipNotice) and refusal_of_change(state, core):
+            return None  # too many liars have decided what the chain forbids
+        seal = seal_of(self.signed.values(), value, core, draft, known.members.digests)
+        block = Block(core, seal)
+        if violation_in(block, value, known, state.leader) is not None:
+            return None
+        return block, () if draft is None else draft.files
+
+    def has_proposed(self, node: NodeId) -> bool:
+        """Whether a node has proposed in this slot."""
+        return any(isinstance(each.statement, Proposal) for each in self.said_by(node))
+
+    def newest_of(self, node: NodeId) -> tuple[Statement, ...]:
+        """A node's newest statement of each kind; proposals only if their draft is here."""
+        newest = {sort_of(each.statement): each.statement for each in self.said_by(node)}
+        return tuple(
+            each
+            for each in newest.values()
+            if not isinstance(each, Proposal) or self.draft_of(each)
+        )
+
+    def said_by(self, node: NodeId) -> Iterator[Signed[Statement]]:
+        """A node's statements, in order of arrival."""
+        return (signed for (author, _), signed in self.signed.items() if author == node)

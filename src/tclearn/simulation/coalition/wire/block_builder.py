@@ -1,0 +1,208 @@
+"""Builds blocks from drafts and signed statements, by pure functions."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import TypeVar
+
+from tclearn.consensus.proofs.certificate import decided_value
+from tclearn.consensus.statements import (
+    KINDS,
+    NO_CANDIDATE,
+    Externalized,
+    Message,
+    Proposal,
+    Statement,
+    Verdict,
+    ViewCommit,
+    claimed_quorum_set,
+)
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.errors import TensorFileError
+from tclearn.crypto.identity_cache import once_per_object
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger import chain
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.block import (
+    Block,
+    Core,
+    RecordType,
+    core_hash,
+    recorded_as,
+)
+from tclearn.ledger.format.body import Candidate, candidate_digest
+from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
+from tclearn.ledger.format.model import ModelFile
+from tclearn.ledger.format.scalars import TEXT_SIZE_MAX
+from tclearn.ledger.format.seal import (
+    ProposalSeal,
+    Seal,
+    VerdictSeal,
+    VoteSeal,
+    verdict_seal,
+    vote_seal,
+)
+from tclearn.ledger.membership import RefusedChange
+from tclearn.ledger.state import ChainState
+
+from .messages import Draft
+
+_Entry = TypeVar("_Entry")
+
+
+def absent_core(state: ChainState, timeout_us: int) -> Core:
+    """The next block if no candidate arrives; its time is the deadline, equal for all."""
+    return _next_core(state, RecordType.REJECTED, None, (), state.time_us + timeout_us, None)
+
+
+def accepted_core(state: ChainState, candidate: Candidate, time_us: int, proposer: NodeId) -> Core:
+    """The next block if this candidate is accepted."""
+    return _next_core(state, recorded_as(candidate), candidate, state.voters, time_us, proposer)
+
+
+@once_per_object(4)
+def rejected_core(accepted: Core) -> Core:
+    """The same block if the candidate is rejected."""
+    return replace(accepted, type=RecordType.REJECTED)
+
+
+def check_draft(
+    proposal: Proposal, draft: Draft | None, sender: NodeId, state: ChainState, now_us: int
+) -> Draft:
+    """Rebuild a proposal's values from this chain; return the draft if it is sound.
+
+    Raises:
+        Violation: When the draft does not follow our chain or is not what was signed.
+    """
+    if draft is None or draft.core.proposer != sender:
+        raise Violation("BAD_PROPOSAL", f"a proposal with a draft by {sender}", "none")
+    core = draft.core
+    if core.time_us > now_us:
+        raise Violation("BAD_PROPOSAL", f"a time of at most {now_us} us", str(core.time_us))
+    value, block = core_hash(core), draft.block
+    if not draft.reads_back:
+        raise Violation("BAD_PROPOSAL", "a core that reads back as it is", "another")
+    try:
+        chain.extend(state, block, value)
+    except RefusedChange:  # it can be put to the vote, and is turned down
+        rejected = rejected_core(core)
+        chain.extend(state, replace(block, core=rejected), core_hash(rejected))
+    if core.body != draft.candidate:
+        raise Violation("BAD_PROPOSAL", "the candidate that its core names", "another")
+    if isinstance(draft.candidate, ModelCandidate):
+        _check_file(draft.candidate.model, draft)
+    expected = (candidate_digest(draft.candidate), value, core_hash(rejected_core(core)))
+    if (proposal.candidate, proposal.accepted, proposal.rejected) != expected:
+        raise Violation("BAD_PROPOSAL", "the values that its draft leads to", "others")
+    return draft
+
+
+def refusal_of_change(state: ChainState, core: Core) -> str:
+    """The reason why the next block must not change the members so; empty if it may.
+
+    Raises:
+        Violation: The block breaks another rule of the chain.
+    """
+    try:
+        chain.extend(state, Block(core, Seal()), core_hash(core))
+    except RefusedChange as refusal:
+        return str(refusal)[:TEXT_SIZE_MAX]
+    return ""
+
+
+def _check_file(model: ModelFile, draft: Draft) -> None:
+    """Check that the claimed file is present: rejected candidates are audited too."""
+    try:
+        found = draft.model_file
+    except TensorFileError as error:
+        raise Violation("BAD_PROPOSAL", "a strict safetensors file", str(error)) from None
+    if found != model:
+        raise Violation("BAD_PROPOSAL", f"the file {model.file.hex()}", found.file.hex())
+
+
+def seal_of(
+    statements: Iterable[Signed[Statement]],
+    value: Digest,
+    core: Core,
+    draft: Draft | None,
+    quorum_sets: Mapping[NodeId, Digest],
+) -> Seal:
+    """The signatures held for a decided value, sorted by node.
+
+    `statements` are those of the slot, in order of arrival. `draft` is None if no candidate
+    arrived. A statement under another quorum set than its node's in `quorum_sets` is no vote.
+    """
+    judged = NO_CANDIDATE if draft is None else candidate_digest(draft.candidate)
+    accepted = draft is not None and core is draft.core
+    proposal: ProposalSeal | None = None
+    verdicts: dict[NodeId, VerdictSeal] = {}
+    votes: list[VoteSeal] = []
+    for signed in statements:
+        node, said = signed.node, signed.statement
+        if isinstance(said, Verdict):
+            # Of a node with two verdicts, the certificate has to show the one that led here.
+            led_here = said.candidate == judged and said.accept == accepted
+            if led_here or (said.candidate in (judged, NO_CANDIDATE) and node not in verdicts):
+                verdicts[node] = verdict_seal(signed)
+        elif isinstance(said, Proposal):
+            if value in (said.accepted, said.rejected) and proposal is None:
+                proposal = ProposalSeal(said.accepted, said.rejected, signed.signature)
+        elif (vote := vote_seal(signed)) is not None:
+            claimed = claimed_quorum_set(said)
+            if decided_value(said) == value and claimed in (None, quorum_sets[node]):
+                votes.append(vote)
+    attested = () if draft is None else draft.attestations
+    exhibit = None if draft is None else draft.block.seal.exhibit
+    return Seal(proposal, attested, _by_node(verdicts), _certificate(votes), exhibit)
+
+
+def _certificate(votes: Sequence[VoteSeal]) -> tuple[VoteSeal, ...]:
+    """One vote of each node: for SCP the strongest, for PBFT those of one view.
+
+    Only commits of one view count together, so it is the view in which most nodes have committed.
+    """
+    commits, final = (KINDS[ViewCommit], KINDS[Message]), KINDS[Externalized]
+    views = Counter(seal.said.numbers for seal in votes if seal.said.kind in commits)
+    view = max(views, key=lambda numbers: (views[numbers], numbers), default=())
+
+    def rank(seal: VoteSeal) -> tuple[bool, tuple[int, ...]]:
+        return seal.said.kind == final, seal.said.numbers
+
+    chosen: dict[NodeId, VoteSeal] = {}
+    for seal in votes:
+        counts = seal.said.kind not in commits or seal.said.numbers == view
+        if counts and (seal.node not in chosen or rank(seal) > rank(chosen[seal.node])):
+            chosen[seal.node] = seal
+    return _by_node(chosen)
+
+
+def _by_node(seals: Mapping[NodeId, _Entry]) -> tuple[_Entry, ...]:
+    return tuple(seals[node] for node in sorted(seals))
+
+
+def _next_core(
+    state: ChainState,
+    record_type: RecordType,
+    candidate: Candidate | None,
+    prev_voters: tuple[NodeId, ...],
+    time_us: int,
+    proposer: NodeId | None,
+) -> Core:
+    height = state.height + 1
+    return Core(
+        type=record_type,
+        chain=state.chain_id,
+        height=height,
+        slot=height,
+        prev=state.head,
+        prev_voters=prev_voters,
+        time_us=time_us,
+        proposer=proposer,
+        body=candidate,
+    )
+
+
+def end_of(state: ChainState) -> EndCandidate:
+    """The candidate that ends a ledger."""
+    return EndCandidate(state.height + 1, state.accepted_count, state.model.tensors)

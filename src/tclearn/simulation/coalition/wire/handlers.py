@@ -1,0 +1,43 @@
+"""Routes each message type to the method that is marked with `handles`."""
+
+from collections.abc import Callable, Iterable, Mapping
+from functools import cache
+from typing import Any, TypeVar
+
+from tclearn.ledger.wire import WireMessage
+
+from ...engine.payload import Effect
+
+Handler = Callable[[str, Any], Iterable[Effect]]
+"""Takes the sender and the message. Raises `SignatureError` or `Violation` to refuse it."""
+
+_Method = TypeVar("_Method", bound=Callable[[Any, str, Any], Iterable[Effect]])
+
+
+def handles(*kinds: type[WireMessage]) -> Callable[[_Method], _Method]:
+    """Mark a method as the handler of these message types."""
+
+    def mark(method: _Method) -> _Method:
+        vars(method)["handles"] = kinds
+        return method
+
+    return mark
+
+
+@cache
+def handled_by(owner: type) -> Mapping[type[WireMessage], str]:
+    """The names of the handlers of a class, by message type."""
+    return {
+        kind: name
+        for name in dir(owner)
+        for kind in getattr(getattr(owner, name, None), "handles", ())
+    }
+
+
+def handlers_of(*parts: object) -> dict[type[WireMessage], Handler]:
+    """The handlers of some objects, by message type."""
+    handlers: dict[type[WireMessage], Handler] = {}
+    for part in parts:
+        owner: type = type(part)
+        handlers.update((kind, getattr(part, name)) for kind, name in handled_by(owner).items())
+    return handlers

@@ -1,0 +1,439 @@
+"""The messages between hospitals.
+
+A message is a value; its size is that of its real bytes: the encoded statement, its signature, and
+the model or update that travels with it.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Final
+
+from tclearn.consensus.statements import (
+    Proposal,
+    Statement,
+    Verdict,
+    ViewChange,
+    kind_of,
+)
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.encoding import encode
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.tensors import tensor_digest
+from tclearn.fl.data.review_sums import BlockSums
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.format.block import (
+    Block,
+    Core,
+    core_bytes,
+    core_hash,
+    decode_block,
+    encode_block,
+)
+from tclearn.ledger.format.body import CANDIDATE, Candidate
+from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.checkpoint import (
+    Checkpoint,
+    Cosignature,
+)
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.data_blocks import DATA_STATEMENT
+from tclearn.ledger.format.model import ModelFile
+from tclearn.ledger.format.notice import EvidenceNotice, Notice
+from tclearn.ledger.format.seal import NodeSeal, Seal
+from tclearn.ledger.seal_verification import signature_count
+from tclearn.ledger.wire import ONE_SIGNATURE, Checks, Disclosure, Purpose, WireMessage
+
+AHEAD: Final = 2
+"""A request is for the second slot after the last block, so that all members receive it in time."""
+
+Motion = tuple[Candidate, bytes, tuple[NodeSeal, ...]]
+"""A candidate other than a model, that is a notice or the end, with its file and its authors'
+signatures."""
+
+
+EXHIBIT_SIGNATURES = 2
+"""Signatures in a file of evidence: those of two statements, as a rule."""
+
+
+BLOCKS_MAX = 32
+"""The limit on the blocks in one answer to a lagging hospital."""
+
+
+@dataclass(frozen=True)
+class Draft:
+    """The content of a proposal: enough for a receiver to rebuild both of its values.
+
+    All receivers get the same object, so its derived values are computed once.
+    """
+
+    core: Core
+    """The block if the candidate is accepted."""
+    candidate: Candidate
+    """The candidate, as the core's body contains it."""
+    file: bytes
+    """The candidate's weights; empty when it is not a model."""
+    attestations: tuple[NodeSeal, ...]
+    """The signatures of the candidate's authors."""
+    proofs: tuple[bytes, ...] = ()
+    """The proof file of each update; empty where nothing is proven."""
+    total: bytes = b""
+    """The file that opens the sum of the commitments; empty where nothing is proven. Of a
+    collection the masked sum."""
+    pledges: tuple[bytes, ...] = ()
+    """The pledge of each author; empty where updates are not hidden."""
+    submitted: "tuple[UpdateMessage, ...]" = ()
+    """All updates of the round, aggregated or not, sorted by author. Only where single updates are
+    filtered: every hospital then aggregates them again."""
+
+    @cached_property
+    def block(self) -> Block:
+        """The future block, without the signatures of the vote."""
+        exhibit = sha256(self.file) if isinstance(self.candidate, EvidenceNotice) else None
+        return Block(self.core, Seal(attestations=self.attestations, exhibit=exhibit))
+
+    @cached_property
+    def payload(self) -> bytes:
+        """The encoding of `block`."""
+        return encode_block(self.block)
+
+    @cached_property
+    def reads_back(self) -> bool:
+        """Whether `payload` decodes to `block`; raises `Violation` if it does not decode."""
+        return decode_block(self.payload) == (self.block, core_hash(self.core))
+
+    @cached_property
+    def model_file(self) -> ModelFile:
+        """The digests and size of `file`; raises `TensorFileError` if it is no model."""
+        return ModelFile(sha256(self.file), tensor_digest(self.file), len(self.file))
+
+    @cached_property
+    def files(self) -> tuple[bytes, ...]:
+        """The files of the block, each once."""
+        named = (self.file, self.total, *self.proofs, *self.pledges)
+        return tuple(dict.fromkeys(file for file in named if file))
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+        seals = sum(len(seal.signature) + len(seal.node) for seal in self.attestations)
+        updates = sum(each.size_bytes for each in self.submitted)
+        return len(core_bytes(self.core)) + sum(map(len, self.files)) + seals + updates
+
+
+@dataclass(frozen=True, slots=True)
+class StatementMessage(WireMessage):
+    """A signed statement of the consensus protocol."""
+
+    signed: Signed[Statement]
+    """The statement, its author and the signature."""
+    draft: Draft | None
+    """The draft of the author's own `Proposal`. A hospital requests that of a relayed proposal."""
+    size_bytes: int
+    """Bytes on the wire."""
+    supporting: tuple[Signed[Statement], ...] = ()
+    """Statements of others that this one rests on; the receiver processes them first."""
+    again: bool = False
+    """Whether it was sent before: its sender waits, and may have missed the decision."""
+
+    discloses = Disclosure.DRAFT
+
+    @property
+    def slot(self) -> int:
+        """The slot it belongs to."""
+        return self.signed.statement.slot
+
+    @property
+    def author(self) -> NodeId:
+        """The signer."""
+        return self.signed.node
+
+    @property
+    def waiting(self) -> bool:
+        """Whether its sender waits for the decision of the slot."""
+        return self.again or isinstance(self.signed.statement, ViewChange)
+
+    @property
+    def purpose(self) -> Purpose:
+        """Proposal, verdict or vote."""
+        match self.signed.statement:
+            case Proposal():
+                return Purpose.PROPOSAL
+            case Verdict():
+                return Purpose.VERDICT
+            case _:
+                return Purpose.VOTE
+
+    @property
+    def parts(self) -> Mapping[Purpose, int]:
+        """The model and the proofs of a proposal; the files of a notice count as proposal."""
+        draft = self.draft
+        if draft is None or not isinstance(draft.candidate, ModelCandidate | CollectionCandidate):
+            return {}
+        model = len(draft.file)
+        sizes = {Purpose.MODEL: model, Purpose.PROOF: sum(map(len, draft.files)) - model}
+        return {purpose: size for purpose, size in sizes.items() if size}
+
+    @property
+    def label(self) -> tuple[str, NodeId]:
+        """Kind and author in the trace."""
+        return kind_of(self.signed.statement), self.signed.node
+
+    def checks(self, height: int) -> Checks:
+        """Every statement, and the updates and proofs of a draft."""
+        statements, draft = 1 + len(self.supporting), self.draft
+        if draft is None:
+            return Checks(statements) if self.supporting else ONE_SIGNATURE
+        return Checks(statements + len(draft.submitted), len(draft.proofs))
+
+
+@dataclass(frozen=True, slots=True)
+class UpdateMessage(WireMessage):
+    """A hospital's contribution to the round, for the slot's leader."""
+
+    slot: int
+    """The round."""
+    base: Digest
+    """Tensor digest of the model it was trained from."""
+    entry: UpdateEntry
+    """Author, digest and sample count."""
+    delta: bytes
+    """The update: float32, little endian; empty if the payload contains it."""
+    signature: bytes
+    """The author's, over ``tclearn/update/v1``."""
+    proof: bytes = b""
+    """The proof file; empty where nothing is proven."""
+    payload: bytes = b""
+    """The opening of the commitment, which reveals the update to the leader: a total file of one
+    update. With secure aggregation it is masked or encrypted."""
+    pledge: bytes = b""
+    """The file of the author's pledge; empty where updates are not hidden."""
+    payload_signature: bytes = b""
+    """The author's signature over an encrypted payload, for the key-share holders; else empty."""
+
+    purpose = Purpose.UPDATE
+    discloses = Disclosure.UPDATE
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire: the update, its signatures, and the digests and integers."""
+        proven = len(self.proof) + len(self.payload) + len(self.pledge)
+        signed = len(self.signature) + len(self.payload_signature)
+        data = 0 if self.entry.data is None else len(encode(DATA_STATEMENT.write(self.entry.data)))
+        return len(self.delta) + signed + 2 * len(self.base) + 32 + proven + data
+
+    @property
+    def author(self) -> NodeId:
+        """The signer."""
+        return self.entry.author
+
+    @property
+    def parts(self) -> Mapping[Purpose, int]:
+        """The proof, with the payload and the pledge."""
+        proven = len(self.proof) + len(self.payload) + len(self.pledge)
+        return {Purpose.PROOF: proven} if proven else {}
+
+    @property
+    def label(self) -> tuple[str, NodeId]:
+        """Kind and author in the trace."""
+        return "update", self.entry.author
+
+    def checks(self, height: int) -> Checks:
+        """The author's signatures and its norm proof."""
+        return Checks(2 if self.payload_signature else 1, 1 if self.proof else 0)
+
+
+@dataclass(frozen=True, slots=True)
+class DraftRequest(WireMessage):
+    """A request for the draft of a relayed proposal. It is not signed."""
+
+    slot: int
+    """The open slot."""
+    value: Digest
+    """The value decided if the proposal is accepted."""
+
+    purpose = Purpose.CATCH_UP
+    discloses = Disclosure.NOTHING
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+        return len(self.value) + 16
+
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()
+
+
+@dataclass(frozen=True, slots=True)
+class NoticeMessage(WireMessage):
+    """A hospital asks the leader of a slot to put a notice to the vote there."""
+
+    turn: int
+    """The slot that it is signed for."""
+    notice: Notice
+    seal: NodeSeal
+    """Its signature."""
+
+    slot = None
+    purpose = Purpose.PROPOSAL
+    discloses = Disclosure.NOTHING
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire: the encoded notice and its signature."""
+        return len(encode(CANDIDATE.write(self.notice))) + len(self.seal.signature) + 16
+
+
+@dataclass(frozen=True, slots=True)
+class MissedAnswer(WireMessage):
+    """The answer to a `SyncRequest`. Its receiver checks every block as an audit does."""
+
+    node: NodeId
+    """The answering hospital."""
+    height: int
+    """The height of its replica."""
+    blocks: tuple[tuple[bytes, tuple[bytes, ...]], ...]
+    """The payloads of consecutive blocks, each with its files. Non-members get no files if models
+    are for members only."""
+    statements: tuple["StatementMessage", ...]
+    """The answering hospital's own statements in its open slot, and its leader's proposals."""
+    model: bytes = b""
+    """The current model's file, for a new member that has none; else empty."""
+
+    slot = None
+    purpose = Purpose.CATCH_UP
+    discloses = Disclosure.BLOCKS
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+        blocks = sum(len(payload) + sum(map(len, files)) for payload, files in self.blocks)
+        return 16 + len(self.model) + blocks + sum(each.size_bytes for each in self.statements)
+
+    def checks(self, height: int) -> Checks:
+        """Its statements, and the blocks that the receiver does not have yet."""
+        parts = [each.checks(height) for each in self.statements]
+        parts += [_checks_of_block(payload, height) for payload, _ in self.blocks[:BLOCKS_MAX]]
+        return Checks(sum(each.signatures for each in parts), sum(each.proofs for each in parts))
+
+
+def _checks_of_block(payload: bytes, height: int) -> Checks:
+    try:
+        block, _ = decode_block(payload)
+    except Violation:
+        return Checks()  # refused unseen
+    if block.core.height <= height:
+        return Checks()
+    match block.core.body:
+        case ModelCandidate(collection=bytes()):
+            return Checks(signature_count(block))
+        case ModelCandidate(updates=updates) | CollectionCandidate(updates=updates):
+            return Checks(signature_count(block), sum(each.proof is not None for each in updates))
+        case EvidenceNotice():
+            return Checks(signature_count(block) + EXHIBIT_SIGNATURES)
+        case _:
+            return Checks(signature_count(block))
+
+
+@dataclass(frozen=True, slots=True)
+class HeadMessage(WireMessage):
+    """An owner asks a witness to cosign the checkpoint of its log."""
+
+    owner: NodeId
+    """The owner of the log."""
+    checkpoint: Checkpoint
+    cosignature: Cosignature
+    """The owner's own."""
+    old_size: int
+    """The size at which the owner believes this witness to have cosigned last."""
+    proof: tuple[Digest, ...]
+    """The consistency proof from that size."""
+
+    slot = None
+    purpose = Purpose.CHECKPOINT
+    discloses = Disclosure.NOTHING
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+        digests = sum(map(len, self.proof)) + len(self.checkpoint.root)
+        return digests + len(self.cosignature.signature) + len(self.checkpoint.origin) + 16
+
+
+@dataclass(frozen=True, slots=True)
+class CosignatureMessage(WireMessage):
+    """A witness answers: its cosignature, or the size at which it cosigned last."""
+
+    witness: NodeId
+    origin: str
+    """The name of the log."""
+    size: int
+    """The size cosigned; or, without a cosignature, the size to prove consistency from."""
+    cosignature: Cosignature | None
+    """The cosignature, if the witness was convinced."""
+
+    slot = None
+    purpose = Purpose.CHECKPOINT
+    discloses = Disclosure.NOTHING
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+        signature = 0 if self.cosignature is None else len(self.cosignature.signature)
+        return signature + len(self.origin) + 16
+
+
+@dataclass(frozen=True, slots=True)
+class ReviewRequest(WireMessage):
+    """A hospital sends its training images to a reviewer."""
+
+    turn: int
+    """The slot for which the review is to be signed."""
+    owner: NodeId
+    """The owner of the data."""
+    images: bytes
+    """All of them: float32, little endian, image by image."""
+    data: Digest
+    """The commitment to the images with their labels."""
+
+    slot = None
+    purpose = Purpose.RECORDS
+    discloses = Disclosure.NOTHING
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+        return len(self.images) + len(self.data) + 48
+
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()
+
+
+@dataclass(frozen=True, slots=True)
+class ReviewSums(WireMessage):
+    """A hospital sends the members the sums of its training data."""
+
+    turn: int
+    """The slot for which the review is to be signed."""
+    owner: NodeId
+    """The owner of the data."""
+    sums: BlockSums
+    """Counts and column sums."""
+    data: Digest
+    """The commitment to the samples."""
+
+    slot = None
+    purpose = Purpose.REVIEW
+    discloses = Disclosure.NOTHING
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+        return len(self.sums.moments) + len(self.data) + 88
+
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()

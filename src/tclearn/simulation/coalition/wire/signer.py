@@ -1,0 +1,220 @@
+"""Signs for one hospital, with protection against double signing."""
+
+from collections.abc import Sequence
+
+from tclearn.config.errors import SimulationError
+from tclearn.consensus.statements import Statement, signing_fields
+from tclearn.crypto.digest import Digest, label_bytes, sha256
+from tclearn.crypto.encoding import Value
+from tclearn.crypto.keys.envelope import Signed, preimage, sign_value
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PrivateKey, PublicKey, sign
+from tclearn.ledger.format.attestation import attestations, update_attestation
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
+from tclearn.ledger.format.genesis import Member
+from tclearn.ledger.format.notice import Action, MembershipNotice, Notice, QualityNotice
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.membership import Membership
+from tclearn.ledger.secure_aggregation.key_exchange import CARD_LABEL, KeyCard, card_fields
+from tclearn.ledger.storage.sign_state import ConflictError, SignState
+
+from .sum_messages import (
+    PART_LABEL,
+    REQUEST_LABEL,
+    TERM_LABEL,
+    SumRequest,
+    part_fields,
+    request_fields,
+    term_fields,
+)
+from .verifier import NO_PARENT
+
+_NO_QUORUM_SET = Digest(b"")
+
+
+class Signer:
+    """Signs for one node on one chain, and writes each statement to disk before it is sent."""
+
+    def __init__(
+        self, node: NodeId, keys: Sequence[PrivateKey], chain_id: Digest, state: SignState
+    ) -> None:
+        """Take the voting keys in the order of their use, and start with the first."""
+        self._node = node
+        self._keys = keys
+        self._key = keys[0]
+        self._chain_id = chain_id
+        self._quorum_set = _NO_QUORUM_SET
+        self._state = state
+
+    def follow(self, members: Membership, *, lost: bool) -> None:
+        """Use the key and quorum set that the members know; never the first key once `lost`."""
+        known, held = members.nodes.get(self._node), self._keys[1:] if lost else self._keys
+        self._key = next((each for each in held if each.public_key == known), held[0])
+        self._quorum_set = members.digests.get(self._node, _NO_QUORUM_SET)
+
+    @property
+    def key(self) -> PublicKey:
+        """The key in use."""
+        return self._key.public_key
+
+    @property
+    def next_key(self) -> PublicKey:
+        """The key that it would change to; the one in use if it has no other."""
+        later = self._keys[self._keys.index(self._key) + 1 :]
+        return (later[0] if later else self._key).public_key
+
+    def sign_notice(self, slot: int, notice: Notice) -> NodeSeal | None:
+        """Sign this node's notice for a slot; None if it has signed another one there.
+
+        Raises:
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        (needed,) = attestations(notice, self._chain_id, slot, NO_PARENT)
+        # Of itself it says one thing in a slot, and one of the data of each other member.
+        kind = f"review {notice.owner}" if isinstance(notice, QualityNotice) else "notice"
+        try:
+            signature = self._release(
+                slot, kind, needed.label, needed.fields, self._key_for(notice)
+            )
+        except ConflictError:
+            return None
+        return NodeSeal(self._node, signature)
+
+    def _key_for(self, notice: Notice) -> PrivateKey:
+        """A replacement key signs for itself: the old one may be in a thief's hands."""
+        match notice:
+            case MembershipNotice(action=Action.REPLACE, member=Member(voting_key=new)):
+                return next((each for each in self._keys if each.public_key == new), self._key)
+            case _:
+                return self._key
+
+    def sign(self, statement: Statement) -> Signed[Statement]:
+        """Sign and store a statement; repeating it gives the same signature.
+
+        Raises:
+            SimulationError: When it contradicts what this node said before in the slot: a correct
+                node never asks for that, so the protocol or the shell is at fault.
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        label, fields = self._fields(statement)
+        signed = preimage(label, fields)
+        try:
+            signature = self._state.release_statement(
+                statement, signed, lambda: sign(self._key, signed, label_bytes(label))
+            )
+        except ConflictError as error:
+            raise self._conflict(error) from None
+        return Signed(statement, self._node, signature)
+
+    def sign_lie(self, statement: Statement) -> Signed[Statement]:
+        """Sign a Byzantine statement: it is not stored, and may contradict any other."""
+        label, fields = self._fields(statement)
+        return Signed(statement, self._node, sign_value(self._key, label, fields))
+
+    def said(self, slot: int) -> tuple[Signed[Statement], ...]:
+        """This node's statements of a slot in order of signing, also after a crash."""
+        said = self._state.said(slot)
+        return tuple(Signed(statement, self._node, signature) for statement, signature in said)
+
+    def keep_proposal(self, slot: int, proposal: bytes) -> None:
+        """Store a slot's proposal; it is on the disk before the next statement is signed."""
+        self._state.keep_proposal(slot, proposal)
+
+    def proposals(self, slot: int) -> Sequence[bytes]:
+        """The stored proposals of a slot, in order."""
+        return self._state.proposals(slot)
+
+    def sign_update(self, slot: int, parent: Digest, base: Digest, entry: UpdateEntry) -> bytes:
+        """Sign a contribution to a round.
+
+        Raises:
+            SimulationError: When this node signed another one in this round.
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        needed = update_attestation(self._chain_id, slot, parent, base, entry)
+        try:
+            return self._release(slot, "update", needed.label, needed.fields)
+        except ConflictError as error:
+            raise self._conflict(error) from None
+
+    def sign_answer(self, slot: int, answer: Answer) -> bytes:
+        """Sign this node's claims about its masks in a dispute.
+
+        Raises:
+            SimulationError: When it said something else of them before.
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        try:
+            return self._release(
+                slot, "answer", ANSWER_LABEL, answer_fields(answer, self._chain_id)
+            )
+        except ConflictError as error:
+            raise self._conflict(error) from None
+
+    def sign_card(self, card: KeyCard) -> bytes:
+        """Sign this node's card of a key exchange; it need not be stored."""
+        return sign_value(self._key, CARD_LABEL, card_fields(card, self._chain_id))
+
+    def sign_payload(self, slot: int, base: Digest, entry: UpdateEntry, payload: bytes) -> bytes:
+        """Sign an encrypted update for the key-share holders.
+
+        It is not stored. After a crash the same update has other ciphertexts, which is harmless:
+        holders decrypt only one sum per slot.
+        """
+        fields = term_fields(self._chain_id, self._node, slot, base, entry.update, sha256(payload))
+        return sign_value(self._key, TERM_LABEL, fields)
+
+    def sign_request(self, request: SumRequest, name: Digest) -> bytes:
+        """Sign a request for decryption shares; one per attempt.
+
+        Raises:
+            SimulationError: When it asked for something else before.
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        fields = request_fields(self._chain_id, request, name)
+        try:
+            return self._release(request.slot, f"request {request.attempt}", REQUEST_LABEL, fields)
+        except ConflictError as error:
+            raise self._conflict(error) from None
+
+    def sign_part(self, request: SumRequest, name: Digest, partial: bytes) -> bytes | None:
+        """Sign this node's decryption share; None if this attempt had other holders.
+
+        Raises:
+            StoreError: When it cannot be kept; it is not signed then.
+        """
+        fields = part_fields(self._chain_id, self._node, request, name, sha256(partial))
+        try:
+            return self._release(request.slot, f"part {request.attempt}", PART_LABEL, fields)
+        except ConflictError:
+            return None
+
+    def forget_before(self, slot: int, *, ended: bool = False) -> None:
+        """Never sign again in earlier slots. If the ledger has `ended`, also shrink the file."""
+        self._state.forget_before(slot)
+        if ended:
+            self._state.compact()
+
+    def close(self) -> None:
+        """Release the files."""
+        self._state.close()
+
+    def _release(
+        self,
+        slot: int,
+        kind: str,
+        label: str,
+        fields: Sequence[Value],
+        key: PrivateKey | None = None,
+    ) -> bytes:
+        signed = preimage(label, fields)
+        return self._state.release(
+            slot, kind, signed, lambda: sign(key or self._key, signed, label_bytes(label))
+        )
+
+    def _fields(self, statement: Statement) -> tuple[str, list[Value]]:
+        return signing_fields(statement, self._chain_id, self._node, self._quorum_set)
+
+    def _conflict(self, error: ConflictError) -> SimulationError:
+        return SimulationError(f"{self._node} was asked to contradict itself: {error}")

@@ -1,0 +1,219 @@
+"""Verifies the signatures and norm proofs of other hospitals.
+
+Verification is a pure function, so all hospitals of a run share a cache of its successes: the
+program verifies a broadcast once, and each hospital still pays for it in simulated time.
+"""
+
+from collections.abc import Sequence
+
+from tclearn.consensus.statements import Statement, Verdict, signing_fields
+from tclearn.crypto.digest import Digest, label_bytes, sha256
+from tclearn.crypto.encoding import Value
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.keys.envelope import Signed, preimage
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PublicKey, verify
+from tclearn.ledger.format.attestation import attestations, update_attestation
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
+from tclearn.ledger.format.norm import NormRule, ProofFile, check_update_proof, decode_proof_file
+from tclearn.ledger.format.notice import Notice
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.format.statement import check_reason, check_recordable
+from tclearn.ledger.membership import Membership
+from tclearn.ledger.seal_verification import attesting_key
+from tclearn.ledger.secure_aggregation.key_exchange import CARD_LABEL, KeyCard, card_fields
+from tclearn.ledger.state import ChainState
+
+from .sum_messages import (
+    PART_LABEL,
+    REQUEST_LABEL,
+    TERM_LABEL,
+    PartialMessage,
+    SumRequest,
+    SumTerm,
+    part_fields,
+    request_fields,
+    term_fields,
+)
+
+_REMEMBERED_MAX = 65_536
+_STATEMENTS_MAX = 4096
+"""The number of statements cached by identity; the others are cached by a digest."""
+
+NO_PARENT = Digest(b"")
+"""The signatures of notices do not cover the previous block."""
+
+
+def key_of(node: NodeId, members: Membership) -> PublicKey:
+    """A member's voting key.
+
+    Raises:
+        SignatureError: It is none.
+    """
+    key = members.nodes.get(node)
+    if key is None:
+        raise SignatureError(f"expected a node of the coalition, found {node}")
+    return key
+
+
+class Verifier:
+    """Checks the signatures of other nodes on one chain."""
+
+    def __init__(self, chain_id: Digest) -> None:
+        self._chain_id = chain_id
+        self._sound: dict[int, tuple[Signed[Statement], PublicKey, Digest]] = {}
+        """The statements that passed `check`, with their keys: all receivers get the same object.
+        """
+        self._verified: set[tuple[PublicKey, Digest]] = set()
+        self._proven: set[tuple[UpdateEntry, int, Digest, Digest, Digest]] = set()
+
+    def forget(self) -> None:
+        """Free the cache of verified signatures, when no message is under way."""
+        self._sound.clear()
+        self._verified.clear()
+
+    def check(self, signed: Signed[Statement], members: Membership) -> None:
+        """Check the signature of a statement, and that a ledger can hold it.
+
+        Raises:
+            SignatureError: When the signer is not of the coalition or did not sign this.
+            Violation: When it breaks a ledger's limits, or is a verdict without a fitting reason.
+        """
+        node, statement = signed.node, signed.statement
+        key = key_of(node, members)
+        by = (signed, key, members.digests[node])
+        if self._sound.get(id(signed)) == by:  # the entry holds its object, so the id is its own
+            return
+        label, fields = signing_fields(statement, self._chain_id, node, members.digests[node])
+        self.check_fields(key, label, fields, signed.signature)
+        check_recordable(statement)
+        if isinstance(statement, Verdict):
+            check_reason(statement)
+        if len(self._sound) >= _STATEMENTS_MAX:
+            self._sound.clear()
+        self._sound[id(signed)] = by
+
+    def check_update(
+        self, state: ChainState, base: Digest, entry: UpdateEntry, signature: bytes
+    ) -> None:
+        """Check the signature of a contribution to the slot after a chain.
+
+        Raises:
+            SignatureError: When the author is no member or did not sign this.
+        """
+        key = key_of(entry.author, state.members)
+        needed = update_attestation(self._chain_id, state.height + 1, state.head, base, entry)
+        self.check_fields(key, needed.label, needed.fields, signature)
+
+    def check_notice(
+        self, notice: Notice, slot: int, seals: Sequence[NodeSeal], members: Membership
+    ) -> None:
+        """Check that the authors of a notice have signed it for a slot.
+
+        Raises:
+            SignatureError: Somebody did not, or is no member.
+        """
+        needed = attestations(notice, self._chain_id, slot, NO_PARENT)
+        if [each.node for each in needed] != [seal.node for seal in seals]:
+            names = ", ".join(each.node for each in needed) or "nobody"
+            raise SignatureError(f"expected a notice signed by {names}, found other signers")
+        for each, seal in zip(needed, seals, strict=True):
+            key = attesting_key(notice, each.node, members) or key_of(each.node, members)
+            self.check_fields(key, each.label, each.fields, seal.signature)
+
+    def check_answer(self, answer: Answer, signature: bytes, members: Membership) -> None:
+        """Check the signature of an answer.
+
+        Raises:
+            SignatureError: When its node is no member or did not sign this.
+        """
+        fields = answer_fields(answer, self._chain_id)
+        key = key_of(answer.node, members)
+        self.check_fields(key, ANSWER_LABEL, fields, signature)
+
+    def check_card(self, card: KeyCard, signature: bytes, members: Membership) -> None:
+        """Check the signature of a card.
+
+        Raises:
+            SignatureError: When its node is no member or did not sign this.
+        """
+        key = key_of(card.node, members)
+        self.check_fields(key, CARD_LABEL, card_fields(card, self._chain_id), signature)
+
+    def check_payload(
+        self, slot: int, base: Digest, term: SumTerm, payload: Digest, members: Membership
+    ) -> None:
+        """Check that an author signed its ciphertexts for a slot and the model that it trained.
+
+        Raises:
+            SignatureError: When it is no member or did not sign this.
+        """
+        fields = term_fields(self._chain_id, term.author, slot, base, term.update, payload)
+        self.check_fields(key_of(term.author, members), TERM_LABEL, fields, term.signature)
+
+    def check_request(
+        self, request: SumRequest, name: Digest, payloads: Sequence[Digest], state: ChainState
+    ) -> None:
+        """Check a leader's request for a sum, and that all its updates are of the current model.
+
+        Raises:
+            SignatureError: Somebody did not, or is no member.
+        """
+        fields = request_fields(self._chain_id, request, name)
+        key, base = key_of(request.author, state.members), state.model.tensors
+        self.check_fields(key, REQUEST_LABEL, fields, request.signature)
+        for term, payload in zip(request.terms, payloads, strict=True):
+            self.check_payload(request.slot, base, term, payload, state.members)
+
+    def check_part(
+        self, message: PartialMessage, request: SumRequest, name: Digest, members: Membership
+    ) -> None:
+        """Check the signature of a decryption share.
+
+        Raises:
+            SignatureError: When its author is no member or did not sign this.
+        """
+        author, partial = message.author, sha256(message.partial)
+        fields = part_fields(self._chain_id, author, request, name, partial)
+        self.check_fields(key_of(author, members), PART_LABEL, fields, message.signature)
+
+    def check_proof(
+        self,
+        rule: NormRule,
+        entry: UpdateEntry,
+        slot: int,
+        parent: Digest,
+        base: Digest,
+        content: bytes,
+    ) -> ProofFile:
+        """Check the proof of an update's norm; a valid proof is cached.
+
+        Raises:
+            Violation: ``BAD_PROOF_FILE`` or ``BAD_PROOF``.
+        """
+        key = (entry, slot, parent, base, sha256(content))
+        if key in self._proven:
+            return decode_proof_file(content)
+        file = check_update_proof(rule, entry, slot, parent, base, content)
+        if len(self._proven) >= _REMEMBERED_MAX:
+            self._proven.clear()
+        self._proven.add(key)
+        return file
+
+    def check_fields(
+        self, key: PublicKey, label: str, fields: Sequence[Value], signature: bytes
+    ) -> None:
+        """Check a signature over any fields.
+
+        Raises:
+            SignatureError: The owner of the key did not sign this.
+        """
+        signed = preimage(label, fields)
+        name = key, sha256(sha256(signed) + signature)
+        if name in self._verified:
+            return
+        verify(key, signature, signed, label_bytes(label))
+        if len(self._verified) >= _REMEMBERED_MAX:
+            self._verified.clear()
+        self._verified.add(name)

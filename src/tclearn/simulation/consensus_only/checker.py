@@ -1,0 +1,225 @@
+"""Checks the `properties` of a trial outside the nodes, at every event.
+
+An honest instance follows the protocol; a correct one also runs to the end. The checker keeps its
+own copy of everything it judges by.
+"""
+
+from collections.abc import Callable, Mapping, Set
+from dataclasses import dataclass
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.proofs.forensics import contradiction
+from tclearn.consensus.statements import Confirm, Externalized, Prepare, Statement, kind_of
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+
+from ..engine.findings import Finding, Status
+from ..engine.trace import short
+from .properties import Property
+
+_COMMITS = (Confirm, Externalized)
+"""Kinds that accept a commit."""
+
+SLOTS_KEPT_MAX = 1000
+"""The number of slots whose statements are kept for the analysis of a fork."""
+
+
+_HELD: Mapping[Property, str] = {
+    Property.AGREEMENT: "no two honest hospitals decided differently",
+    Property.VALIDITY: "every decision was justified at an honest hospital",
+    Property.SINGLE_DECISION: "no honest hospital decided a slot twice",
+    Property.CONSISTENCY: "no honest hospital contradicted itself",
+    Property.COMMIT_AFTER_PREPARE: "every commit was accepted after its ballot was prepared",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Fork:
+    """Two honest instances that decided a slot differently."""
+
+    slot: int
+    """The slot."""
+    first: Digest
+    """The value that was decided first."""
+    second: Digest
+    """The other."""
+
+
+class Checker:
+    """Watches a trial; ask for `findings` when it is over."""
+
+    def __init__(
+        self,
+        honest: Set[str],
+        required: Set[str],
+        watched: Set[str],
+        alone: Set[str],
+        slots: int,
+        done: Callable[[], None],
+    ) -> None:
+        """Watch a trial of this many `slots`.
+
+        The `required` instances must decide. The trial waits for the `watched` ones, a superset,
+        and calls `done` when they have decided all slots. An instance in `alone` is a quorum by
+        itself.
+        """
+        self.honest = honest
+        """Instances that follow the protocol."""
+        self.said_by: dict[int, dict[str, list[Statement]]] = {}
+        """All signed statements, by slot and instance."""
+        self.forks: list[Fork] = []
+        """The first fork of each slot that has one."""
+        self.inconsistent: set[NodeId] = set()
+        """Honest hospitals that signed contradictory statements."""
+        self._held: dict[str, list[tuple[int, int | None]]] = {}
+        self._waiting = set(required)
+        self._watched = set(watched)
+        self._alone = alone
+        self._slots = slots
+        self._done = done
+        self._justified: set[tuple[int, Digest]] = set()
+        self._prepared: set[tuple[int, Digest]] = set()
+        self._decided: dict[int, tuple[Digest, str]] = {}
+        self._decisions: dict[tuple[int, str], Digest] = {}
+        self._forked: set[int] = set()
+        self._compared: dict[int, dict[tuple[int, int], str | None]] = {}
+        self._violations: dict[Property, Finding] = {}
+
+    def held(self, instance: str, slot: int, *, held: bool) -> None:
+        """Exempt an instance while it is corrupted: from `slot` on, or until `slot` if released."""
+        if held:
+            self._held.setdefault(instance, []).append((slot, None))
+        else:
+            self._held[instance][-1] = self._held[instance][-1][0], slot
+
+    def wait_for(self, required: Set[str], watched: Set[str]) -> None:
+        """Replace the required and the watched instances."""
+        done = {instance for slot, instance in self._decisions if slot == self._slots}
+        self._waiting, self._watched = set(required) - done, set(watched) - done
+        if not self._watched:
+            self._done()
+
+    def _follows(self, instance: str, slot: int) -> bool:
+        """Whether an instance follows the protocol in a slot."""
+        return instance in self.honest and not any(
+            first <= slot and (last is None or slot <= last)
+            for first, last in self._held.get(instance, ())
+        )
+
+    def justified(self, instance: str, slot: int, value: Digest) -> None:
+        """Note that an instance may decide a value."""
+        if self._follows(instance, slot):
+            self._justified.add((slot, value))
+
+    def said(self, instance: str, statement: Statement, time_us: int) -> None:
+        """Check a statement that an instance signed."""
+        if isinstance(statement, Prepare) and statement.commit_counter:
+            self._prepared.add((statement.slot, statement.ballot.value))
+        before = self._statements(instance, statement.slot)
+        if self._follows(instance, statement.slot):
+            for earlier in before:
+                reason = self._contradiction(earlier, statement)
+                if reason is not None:
+                    self.inconsistent.add(NodeId(hospital_of(instance)))
+                    where = f"{instance} said {kind_of(statement)}"
+                    self._violate(Property.CONSISTENCY, f"{where}: {reason}", time_us)
+            if isinstance(statement, _COMMITS):
+                self._check_prepared(instance, statement, time_us)
+        before.append(statement)
+
+    def lied(self, instance: str, statement: Statement) -> None:
+        """Note a statement that an instance sent instead of its node's."""
+        before = self._statements(instance, statement.slot)
+        if statement not in before:
+            before.append(statement)
+
+    def decided(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
+        """Check a decision."""
+        if not self._follows(instance, slot):
+            return
+        before = self._decisions.setdefault((slot, instance), value)
+        if before != value:
+            found = f"{instance} decided slot {slot} twice: {short(before)} and {short(value)}"
+            self._violate(Property.SINGLE_DECISION, found, time_us)
+        if (slot, value) not in self._justified:
+            found = (
+                f"{instance} decided {short(value)} in slot {slot}, which was justified at no "
+                "honest hospital"
+            )
+            self._violate(Property.VALIDITY, found, time_us)
+        self._check_agreement(instance, slot, value, time_us)
+        if slot == self._slots and instance in self._watched:
+            self._waiting.discard(instance)
+            self._watched.remove(instance)
+            if not self._watched:
+                self._done()
+
+    def findings(self, *, quiet: bool) -> Mapping[Property, Finding]:
+        """The status of every property at the end; `quiet` means that no events remained."""
+        found = {
+            each: self._violations.get(each, Finding(Status.HELD, reason))
+            for each, reason in _HELD.items()
+        }
+        found[Property.TERMINATION] = self._termination(quiet=quiet)
+        return found
+
+    def _termination(self, *, quiet: bool) -> Finding:
+        if not self._waiting:
+            return Finding(Status.HELD, "every correct hospital decided every slot")
+        late = f"{min(self._waiting)} and {len(self._waiting) - 1} more did not decide"
+        if quiet:
+            return Finding(Status.VIOLATED, f"{late}, and no events remain")
+        return Finding(Status.UNDECIDED, f"{late} in time")
+
+    def _statements(self, instance: str, slot: int) -> list[Statement]:
+        of_slot = self.said_by.get(slot)
+        if of_slot is None:
+            of_slot = self.said_by[slot] = {}
+            self._compared[slot] = {}
+            if len(self.said_by) > SLOTS_KEPT_MAX:
+                first = min(self.said_by)
+                del self.said_by[first], self._compared[first]
+        return of_slot.setdefault(instance, [])
+
+    def _contradiction(self, earlier: Statement, statement: Statement) -> str | None:
+        """`contradiction`, cached by identity: all instances send nearly the same statements."""
+        # `said_by` keeps both alive as long as this cache, so no other object has their ids.
+        compared = self._compared.get(statement.slot)
+        if compared is None:
+            return contradiction(earlier, statement)
+        pair = (id(earlier), id(statement))
+        if pair not in compared:
+            compared[pair] = contradiction(earlier, statement)
+        return compared[pair]
+
+    def _check_prepared(
+        self, instance: str, statement: Confirm | Externalized, time_us: int
+    ) -> None:
+        ballot = statement.ballot if isinstance(statement, Confirm) else statement.commit
+        if instance in self._alone:
+            return  # a quorum of one prepares and commits at once, without a word between
+        if (statement.slot, ballot.value) not in self._prepared:
+            found = (
+                f"{instance} accepted commit of {short(ballot.value)}, which no hospital prepared"
+            )
+            self._violate(Property.COMMIT_AFTER_PREPARE, found, time_us)
+
+    def _check_agreement(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
+        first, who = self._decided.setdefault(slot, (value, instance))
+        if first == value or slot in self._forked:
+            return
+        self._forked.add(slot)
+        self.forks.append(Fork(slot, first, value))
+        found = f"in slot {slot} {who} decided {short(first)} and {instance} decided {short(value)}"
+        self._violate(Property.AGREEMENT, found, time_us)
+
+    def _violate(self, which: Property, reason: str, time_us: int) -> None:
+        self._violations.setdefault(which, Finding(Status.VIOLATED, reason, time_us))
+
+
+def by_hospital(said: Mapping[str, list[Statement]]) -> dict[NodeId, list[Statement]]:
+    """Merge the statements of an instance and its twin, which sign under one name."""
+    joined: dict[NodeId, list[Statement]] = {}
+    for instance in sorted(said):
+        joined.setdefault(NodeId(hospital_of(instance)), []).extend(said[instance])
+    return joined

@@ -1,0 +1,357 @@
+"""Computes fault-free runs of counting protocols from order statistics, without events.
+
+Without faults or losses, each hospital sends the same statements in the same order, each after a
+fixed number of arrivals. numpy derives these times from the matrix of arrivals. The delays are
+those that the event engine draws (`runtime.network.uniform`), so the outcome is identical,
+including message counts (`tests/system/test_agreement_fast_path.py`). If a timer would expire, or
+the order of simultaneous events matters, the event engine runs instead.
+
+It supports one slot of `majority`, `authority` or `pbft` under one flat quorum set.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+
+import numpy as np
+import numpy.typing as npt
+
+from tclearn.consensus.statements import (
+    PrePrepare,
+    Statement,
+    Verdict,
+    ViewCommit,
+    ViewPrepare,
+    Vote,
+)
+from tclearn.crypto.digest import DIGEST_SIZE, Digest
+from tclearn.crypto.keys.identity import NodeId
+
+from ..engine.network import uniform
+from ..engine.network.delays import draw, drawn_singly, sampled
+from ..engine.network.partitions import Disturbances
+from .checker import Checker
+from .flat_coalition import KEPT_MAX, FlatCoalition, Numbers, flat_coalition
+from .outcome import Decision, SlotLatency, TrialOutcome
+from .trial import Trial
+from .values import accepts, proposal_of, reason_of, values_of
+from .wire import statement_bytes
+
+_SLOT = 1
+_LEADER = 0
+_VOTES = {"majority": 1, "authority": 0, "pbft": 2}
+"""The supported protocols, with the broadcasts of each hospital after its verdict."""
+
+Times = npt.NDArray[np.int64]
+"""Simulated microseconds."""
+
+NEVER = np.iinfo(np.int64).max // 4
+"""Later than every event."""
+
+
+def serves(trial: Trial) -> bool:
+    """Whether the fast path supports this kind of trial."""
+    plain = (
+        trial.protocol in _VOTES
+        and trial.uniform
+        and trial.slots == 1
+        and not trial.faults
+        and not trial.network.loss_ppm
+        and len(trial.quorum_sets) > 1
+        and uniform.serves(trial.network, Disturbances())
+    )
+    return plain and flat_coalition(trial) is not None
+
+
+def play(trial: Trial) -> TrialOutcome | None:
+    """Compute a supported trial; None if it needs the event engine after all."""
+    coalition = flat_coalition(trial)
+    if coalition is None:
+        return None
+    run = _Run(trial, coalition)
+    justified = run.tell() if trial.mode == "bare" else run.judge()
+    if justified is None:
+        return None
+    decided = run.agree(justified) if trial.protocol == "pbft" else run.vote(justified)
+    return None if decided is None else run.outcome(justified.value, decided)
+
+
+@dataclass(frozen=True, slots=True)
+class _Wave:
+    """One broadcast of each hospital, or of a single one."""
+
+    sent: Times
+    """int64[n]: the time of sending; `NEVER` for a hospital that sends nothing."""
+    heard: Times
+    """int64[n, n]: the time of arrival by sender (row) and receiver (column); at once at oneself.
+    """
+    sizes: npt.NDArray[np.int64]
+    """int64[n]: the bytes of each hospital's message."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Justified:
+    """A value that may be decided."""
+
+    value: Digest
+    """The value."""
+    at_us: Times
+    """int64[n]: the time from which it is justified at each hospital."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Decided:
+    """The decisions: each hospital decides when enough of the last wave has arrived."""
+
+    at_us: Times
+    """int64[n]: the time of each hospital's decision."""
+    voters: Numbers
+    """The hospitals that count."""
+    needed: int
+    """The number of votes that decide."""
+
+
+class _Run:
+    """A trial that is played wave by wave."""
+
+    def __init__(self, trial: Trial, coalition: FlatCoalition) -> None:
+        self._trial = trial
+        self.flat_coalition = coalition
+        self._count = len(coalition.names)
+        self._waves: list[_Wave] = []
+        self._validated = np.full(1, NEVER)
+        self._deadline_us = trial.time_limit_us
+        self._lanes = [0] * self._count
+        self._delays = self._draw()
+
+    # Before a value is justified.
+
+    def tell(self) -> _Justified:
+        """Bare mode: the value is justified at all hospitals at once."""
+        return _Justified(values_of(_SLOT).accepted, np.zeros(self._count, np.int64))
+
+    def judge(self) -> _Justified | None:
+        """Judged mode: the leader's proposal, then each hospital's verdict."""
+        trial, coalition = self._trial, self.flat_coalition
+        proposal = proposal_of(_SLOT, 0)
+        heard = self._say_alone(_LEADER, 0, self._sizes(proposal))
+        self._validated = stated = heard + trial.waits.validate_us
+        self._over_by(trial.waits.proposal_us)
+        self._over_by(int(stated.min()) + trial.waits.verdict_us)
+        accepting = np.array([accepts(trial, _SLOT, name) for name in coalition.names])
+        yes, no = (
+            self._sizes(Verdict(_SLOT, proposal.candidate, accept, reason_of(accept), ()))
+            for accept in (True, False)
+        )
+        verdicts = self._say(stated, np.where(accepting, yes, no))
+        counted = accepting[coalition.validators]
+        for value, judges, needed in (
+            (proposal.accepted, coalition.validators[counted], coalition.threshold),
+            (proposal.rejected, coalition.validators[~counted], coalition.blocking),
+        ):
+            if len(judges) >= needed:
+                # No hospital decides before its own verdict.
+                return _Justified(value, np.maximum(stated, _nth(verdicts, judges, needed)))
+        return None
+
+    # The protocols.
+
+    def vote(self, justified: _Justified) -> _Decided:
+        """Majority: a vote once it is justified. With an authority only its own vote counts."""
+        coalition, sizes = self.flat_coalition, self._sizes(Vote(_SLOT, justified.value))
+        if self._trial.protocol == "authority":
+            alone = coalition.authority
+            heard = self._say_alone(alone, int(justified.at_us[alone]), sizes)
+            return _Decided(heard, np.array([alone]), 1)
+        votes = self._say(justified.at_us, sizes)
+        return self._convinced(votes)
+
+    def agree(self, justified: _Justified) -> _Decided | None:
+        """PBFT: pre-prepare or prepare, then commit."""
+        value, at_us = justified.value, justified.at_us
+        proposed = at_us[_LEADER] + self._next(_LEADER)
+        self._over_by(int(min(at_us.min(), proposed.min())) + self._trial.waits.view_us)
+        prepare = np.maximum(proposed, at_us)
+        sizes = self._sizes(ViewPrepare(_SLOT, 0, value)).copy()
+        sizes[_LEADER] = self._sizes(PrePrepare(_SLOT, 0, value))[_LEADER]
+        prepares = self._say(prepare, sizes)
+        # A late hospital may have to commit before it can prepare: it then sends the two in
+        # the other order, and their delays are exchanged.
+        late = at_us >= proposed
+        late[_LEADER] = False
+        if late.any():
+            earlier = (prepares[self.flat_coalition.validators] <= prepare).sum(0)
+            earlier[self.flat_coalition.validators] -= 1  # its own
+            if (late & (earlier >= self.flat_coalition.threshold)).any():
+                return None
+        commit = np.maximum(proposed, self._convinced(prepares).at_us)
+        commits = self._say(commit, self._sizes(ViewCommit(_SLOT, 0, value)))
+        return self._convinced(commits)
+
+    def _convinced(self, heard: Times) -> _Decided:
+        """The time at which each hospital has heard a quorum."""
+        validators, threshold = self.flat_coalition.validators, self.flat_coalition.threshold
+        return _Decided(_nth(heard, validators, threshold), validators, threshold)
+
+    # The network.
+
+    def _draw(self) -> Times:
+        """The delays of each hospital's messages, in the order of sending: int64[n, messages]."""
+        trial, receivers = self._trial, self._count - 1
+        block = uniform.block_of(receivers)
+        latency = sampled(trial.network.latency)
+        blocks = [-(-receivers * said // block) for said in self._broadcasts()]
+        drawn = np.zeros((self._count, block * max(blocks)))
+        for number, name in enumerate(self.flat_coalition.names):
+            if not blocks[number]:
+                continue
+            generator, end = uniform.lane_stream(trial.seed, name), block * blocks[number]
+            step = end if drawn_singly(latency) else block
+            for start in range(0, end, step):
+                drawn[number, start : start + step] = draw(latency, generator, step)
+        return uniform.whole_us(drawn)
+
+    def _broadcasts(self) -> Sequence[int]:
+        """The number of broadcasts of each hospital."""
+        trial, judged = self._trial, self._trial.mode == "judged"
+        said = [int(judged) + _VOTES[trial.protocol]] * self._count
+        said[_LEADER] += judged
+        if trial.protocol == "authority":
+            said[self.flat_coalition.authority] += 1
+        return said
+
+    def _say(self, sent: Times, sizes: npt.NDArray[np.int64]) -> Times:
+        """Let each hospital broadcast."""
+        count, receivers, lanes = self._count, self._count - 1, self._lanes
+        start = lanes[-1] * receivers
+        delays = self._delays[:, start : start + receivers].copy()
+        for number, lane in enumerate(lanes):
+            if lane != lanes[-1]:
+                delays[number] = self._delays[number, lane * receivers :][:receivers]
+            lanes[number] += 1
+        delays += sent[:, None]
+        flat = np.empty(count * count, np.int64)
+        # All but the diagonal of a square, row by row.
+        flat[1:].reshape(receivers, count + 1)[:, :-1] = delays.reshape(receivers, count)
+        flat[:: count + 1] = sent
+        heard = flat.reshape(count, count)
+        self._waves.append(_Wave(sent, heard, sizes))
+        return heard
+
+    def _say_alone(self, number: int, at_us: int, sizes: npt.NDArray[np.int64]) -> Times:
+        """Let one hospital broadcast, and return the times of arrival: int64[n]."""
+        sent = np.full(self._count, NEVER)
+        sent[number] = at_us
+        heard = np.full((self._count, self._count), NEVER)
+        row: Times = at_us + self._next(number)
+        heard[number] = row
+        self._lanes[number] += 1
+        self._waves.append(_Wave(sent, heard, sizes))
+        return row
+
+    def _next(self, number: int) -> Times:
+        """The delays of a hospital's next broadcast to each, none to itself: int64[n]."""
+        receivers = self._count - 1
+        start = self._lanes[number] * receivers
+        delays: Times = np.insert(self._delays[number, start : start + receivers], number, 0)
+        return delays
+
+    def _sizes(self, statement: Statement) -> npt.NDArray[np.int64]:
+        return _sizes(statement, self.flat_coalition.names, self._trial.signature_bytes)
+
+    def _over_by(self, time_us: int) -> None:
+        """Note a timer: the event engine is needed unless all decide before it expires."""
+        self._deadline_us = min(self._deadline_us, time_us)
+
+    # The end.
+
+    def outcome(self, value: Digest, decided: _Decided) -> TrialOutcome | None:
+        """The outcome; the trial ends with the last decision."""
+        first, end = int(decided.at_us.min()), int(decided.at_us.max())
+        handled = self._handled_until(end, decided)
+        if handled is None or end >= self._deadline_us:
+            return None
+        receivers, messages, size = self._count - 1, 0, 0
+        for wave in self._waves:
+            spoke = wave.sent <= end
+            messages += receivers * int(spoke.sum())
+            size += receivers * int(wave.sizes[spoke].sum())
+        nobody: frozenset[NodeId] = frozenset()
+        return TrialOutcome(
+            # Nothing can be violated without faults: the words of a checker that saw nothing wrong.
+            Checker(nobody, nobody, nobody, nobody, _SLOT, lambda: None).findings(quiet=False),
+            {
+                str(name): (Decision(_SLOT, value, at_us, 0),)
+                for name, at_us in zip(
+                    self.flat_coalition.names, decided.at_us.tolist(), strict=True
+                )
+            },
+            (SlotLatency(_SLOT, first, end),),
+            messages,
+            size,
+            0,
+            handled,
+            end,
+            nobody,
+            nobody,
+            nobody,
+            (),
+        )
+
+    def _handled_until(self, end: int, decided: _Decided) -> int | None:
+        """The number of messages handled up to the last decision; None if it cannot be derived."""
+        before = at_end = 0
+        for wave in self._waves:
+            before += int((wave.heard < end).sum()) - int((wave.sent < end).sum())
+            at_end += int((wave.heard == end).sum()) - int((wave.sent == end).sum())
+        if not at_end or (self._validated == end).any():
+            return None  # decided by its own verdict, or by a simultaneous message
+        if at_end == 1:
+            return before + 1
+        last = self._last_of_these(end, decided)
+        return None if last is None else before + last
+
+    def _last_of_these(self, end: int, decided: _Decided) -> int | None:
+        """The number of messages that are handled in the last microsecond.
+
+        Messages are handled in the order of sending. For several senders in one microsecond, that
+        order is known only at the start of the trial.
+        """
+        if any((wave.sent == end).any() for wave in self._waves):
+            return None
+        arriving = [
+            (int(wave.sent[sender]), int(sender), number, int(receiver))
+            for number, wave in enumerate(self._waves)
+            for sender, receiver in np.argwhere(wave.heard == end)
+        ]
+        senders: dict[int, int] = {}
+        for sent_us, sender, _, _ in arriving:
+            if sent_us and senders.setdefault(sent_us, sender) != sender:
+                return None
+        voters = set(decided.voters.tolist())
+        votes, last = len(self._waves) - 1, 0
+        heard = (self._waves[votes].heard[decided.voters] < end).sum(0)
+        for place, (_, sender, number, receiver) in enumerate(sorted(arriving), start=1):
+            if number == votes and sender in voters:
+                heard[receiver] += 1
+                if heard[receiver] == decided.needed:
+                    last = place
+        return last
+
+
+def _nth(heard: Times, who: Numbers, needed: int) -> Times:
+    """The time at which each hospital has heard this many of some senders: int64[n]."""
+    ordered: Times = np.partition(heard[who].T, needed - 1, axis=1)
+    return ordered[:, needed - 1]
+
+
+@lru_cache(KEPT_MAX)
+def _sizes(
+    statement: Statement, names: tuple[NodeId, ...], signature_bytes: int
+) -> npt.NDArray[np.int64]:
+    """The bytes of a statement, by each hospital: int64[n]."""
+    quorum_set = Digest(bytes(DIGEST_SIZE))
+    of_length = {
+        len(name): statement_bytes((name, statement), quorum_set, signature_bytes) for name in names
+    }
+    return np.array([of_length[len(name)] for name in names], np.int64)

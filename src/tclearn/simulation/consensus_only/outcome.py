@@ -1,0 +1,71 @@
+"""The outcome of a trial, from either the event engine or the fast path."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from tclearn.consensus.proofs.forensics import ForkFinding
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+
+from ..engine.findings import Finding
+from .checker import Fork
+from .properties import Property
+
+
+@dataclass(frozen=True, slots=True)
+class Decision:
+    """A decision of an instance."""
+
+    slot: int
+    value: Digest
+    time_us: int
+    """The simulated time of the decision."""
+    opened_us: int
+    """The simulated time at which the instance opened the slot."""
+
+
+@dataclass(frozen=True, slots=True)
+class SlotLatency:
+    """The duration of a slot, in simulated time from its first opening."""
+
+    slot: int
+    first_us: int
+    """Until the first correct instance decided."""
+    last_us: int | None
+    """Until the last one did; None if some did not."""
+
+
+@dataclass(frozen=True, slots=True)
+class TrialOutcome:
+    """The result of a trial."""
+
+    findings: Mapping[Property, Finding]
+    """The state of each property."""
+    decisions: Mapping[str, tuple[Decision, ...]]
+    """The decisions of each instance, by slot."""
+    latencies: tuple[SlotLatency, ...]
+    """One for each slot that a correct instance decided."""
+    message_count: int
+    """Messages that were sent."""
+    size_bytes: int
+    """Their bytes."""
+    lost_count: int
+    """Messages lost at random."""
+    event_count: int
+    """Messages and timers that the instances handled."""
+    end_us: int
+    """The simulated time of the end."""
+    faulty: frozenset[NodeId]
+    """Byzantine, silent and stopped hospitals."""
+    lying: frozenset[NodeId]
+    """Byzantine hospitals."""
+    culprits: frozenset[NodeId]
+    """Hospitals that signed two contradictory statements."""
+    forks: tuple[tuple[Fork, ForkFinding | None], ...]
+    """Each forked slot with its culprits; None if the signed statements contain no two
+    certificates."""
+
+    @property
+    def wrongly_convicted(self) -> frozenset[NodeId]:
+        """Convicted honest hospitals; there are none unless the forensic rules are wrong."""
+        return self.culprits - self.lying

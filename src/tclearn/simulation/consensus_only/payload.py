@@ -1,0 +1,333 @@
+"""The payload of a trial: opaque digests, random verdicts and certificates.
+
+In *bare* mode each node receives its justified value at once. In *judged* mode the leader proposes
+a candidate, hospitals accept it with given probabilities, and their verdicts justify the values, as
+in a full run. A host's decisions and its statements of the open slot survive a crash, as on a disk.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial, reduce
+from itertools import compress
+from operator import or_
+from typing import Final
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.errors import CertificateError
+from tclearn.consensus.leaders import leader_of
+from tclearn.consensus.messages import Justified, Propose, Receive, Validated
+from tclearn.consensus.proofs.certificate import deciding_kinds
+from tclearn.consensus.quorums.sets import QuorumSets
+from tclearn.consensus.statements import Judging, Proposal, Statement, ViewChange, kind_of, sort_of
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.identity_cache import once_per_object
+from tclearn.crypto.keys.identity import NodeId
+
+from ..engine.clock import Clock
+from ..engine.payload import (
+    NO_COST,
+    Cost,
+    Effect,
+    Effects,
+    Finished,
+    MemoryPayload,
+    Message,
+    Opening,
+    Passed,
+    Refused,
+    Synced,
+    SyncRequest,
+    Wait,
+    Work,
+)
+from ..engine.plan import RunPlan
+from ..engine.trace import Word
+from .certificates import Evidence, check
+from .checker import Checker
+from .nodes import counted_sets, trust_of
+from .outcome import Decision
+from .relays import Relays
+from .trial import Trial
+from .values import LeaderViews, SlotValues, accepts, proposal_of, reason_of, values_of
+from .wire import CHAIN_ID, Certificate, Missed, Parcel, Signed, catalogue_of
+
+SHOWN_MAX: Final = 32
+"""Certificates in one answer."""
+_HEARD_MAX: Final = 1000
+"""The number of messages buffered before their deciding statements are extracted."""
+_SUPPORTS_MAX: Final = 1024
+"""The lists of supporting statements whose inputs are kept for their retransmission."""
+_SECOND_VALUE: Final = "second-value"
+
+
+class TrialContext:
+    """The state that the hosts of one trial share."""
+
+    def __init__(
+        self, trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, *, traced: bool
+    ) -> None:
+        self.trial = trial
+        self.plan = plan
+        self.checker = checker
+        self.faces = LeaderViews(trial)
+        crashes = any(config.crashes for config in plan.configs)
+        self.helps = plan.repeats(last=True) or crashes or (trial.slots > 1 and bool(trial.faults))
+        """Whether certificates are kept for hosts that may fall behind."""
+        self.sets: QuorumSets = counted_sets(trial)
+        """The quorum sets by which decisions count."""
+        self.trust = trust_of(trial.quorum_sets)
+        """The declared quorum sets, compiled."""
+        self.entry = catalogue_of(self.trust, trial.signature_bytes).entry
+        """Gives the input and the size of a signed statement."""
+        self.relays: dict[int, Relays] = defaultdict(Relays)
+        """The numbered verdicts and proposals, by slot."""
+        self._notable = {Proposal, *deciding_kinds(trial.protocol)}
+        self._skips = not traced and plan.adversary is None
+        self._entries = once_per_object(_SUPPORTS_MAX)(partial(_entries, self.entry))
+        self._clock = clock
+        self._nodes = trial.hospitals
+        self._values: dict[int, SlotValues] = {}
+        self._leaders: dict[int, NodeId] = {}
+
+    @property
+    def now_us(self) -> int:
+        """The simulated time."""
+        return self._clock.now_us
+
+    def leader(self, slot: int) -> NodeId:
+        """The leader of a slot."""
+        found = self._leaders.get(slot)
+        if found is None:
+            found = self._leaders[slot] = leader_of(slot, self._nodes)
+        return found
+
+    def values(self, slot: int) -> SlotValues:
+        """The values of a slot."""
+        found = self._values.get(slot)
+        if found is None:
+            found = self._values[slot] = values_of(slot)
+        return found
+
+    def parcel(self, signed: Signed, supporting: Sequence[Signed], *, waiting: bool) -> Parcel:
+        """The message that carries a statement and those that support it."""
+        event, size = self.entry(signed)
+        slot = event.statement.slot
+        events: tuple[Receive, ...] = (event,)
+        if supporting:
+            before, size_before = self._entries(supporting)
+            events, size = (*before, event), size_before + size
+        notable = self.helps and (bool(supporting) or type(event.statement) in self._notable)
+        if not self._skips or not isinstance(event.statement, Judging):
+            return Parcel(slot, events, size, waiting, notable)
+        bits = self.relays[slot].bits(events)
+        return Parcel(slot, events, size, waiting, notable, bits, reduce(or_, bits, 0))
+
+
+def _entries(
+    entry: Callable[[Signed], tuple[Receive, int]], supporting: Sequence[Signed]
+) -> tuple[Sequence[Receive], int]:
+    """The inputs that supporting statements are, and their bytes."""
+    events, sizes = zip(*map(entry, supporting), strict=True)
+    return events, sum(sizes)
+
+
+class TrialPayload(MemoryPayload):
+    """The payload of one instance of a trial. Satisfies `runtime.payload.Payload`."""
+
+    def __init__(self, instance: str, shared: TrialContext) -> None:
+        self.decisions: list[Decision] = []
+        """Its decisions, by slot."""
+        self._instance = instance
+        self._node = NodeId(hospital_of(instance))
+        self._shared = shared
+        self._slot = 0
+        self._opened_us = 0
+        self._said: dict[tuple[object, ...], Statement] = {}
+        self._proposed: dict[Signed, None] = {}
+        self._evidence = Evidence(shared.trial.protocol) if shared.helps else None
+        self._heard: list[Sequence[Receive]] = []
+        self._known = 0
+
+    # Slots
+
+    def open(self) -> Opening | Finished:
+        """Open the slot after the last one decided."""
+        shared, slot = self._shared, len(self.decisions) + 1
+        if slot > shared.trial.slots:
+            return Finished(slot, helps=True)
+        if slot != self._slot:
+            self._extract_evidence()
+            self._slot, self._said = slot, {}
+            self._proposed = {}
+        self._opened_us, self._known = shared.now_us, 0
+        previous = self.decisions[-1].value if self.decisions else CHAIN_ID
+        leader, absent = shared.leader(slot), shared.values(slot).absent
+        inputs = tuple(self._first_inputs(leader))
+        again = shared.plan.repeats(last=slot == shared.trial.slots)
+        return Opening(slot, leader, absent, previous, effects=inputs, repeats=again)
+
+    def due(self, key: str, slot: int | None) -> Effects:
+        """In bare mode, justify the second value of the slot."""
+        return (self._justified(1 - self._shared.faces.of(self._slot, self._instance)),)
+
+    def decided(self, value: Digest) -> Effects:
+        """Record a decision."""
+        now_us = self._shared.now_us
+        self.decisions.append(Decision(self._slot, value, now_us, self._opened_us))
+        return ()
+
+    def _first_inputs(self, leader: NodeId) -> Sequence[Effect]:
+        """The node's inputs when a slot opens: its justified values, or its proposal."""
+        shared, slot = self._shared, self._slot
+        if shared.trial.mode == "bare" and shared.plan.adversary is not None:
+            # It may corrupt any leader, and have it propose both: so both may be decided.
+            first = shared.trial.hospitals.index(self._node) % 2
+            return self._justified(first), self._justified(1 - first)
+        if shared.trial.mode == "bare":
+            told = self._justified(shared.faces.of(slot, self._instance))
+            if not shared.faces.two(slot):
+                return (told,)
+            return told, Wait(shared.trial.waits.proposal_us, _SECOND_VALUE, slot)
+        if leader != self._node:
+            return ()
+        made = proposal_of(slot, int(self._instance != leader))
+        return (Propose(slot, made.candidate, made.accepted, made.rejected),)
+
+    def _justified(self, face: int) -> Justified:
+        values = self._shared.values(self._slot)
+        value = values.rejected if face else values.accepted
+        self._shared.checker.justified(self._instance, self._slot, value)
+        return Justified(self._slot, value)
+
+    # Statements
+
+    def record(self, statement: Statement) -> None:
+        """Keep a statement of the node."""
+        kind, shared = sort_of(statement), self._shared
+        self._said.pop(kind, None)  # the order is that of signing
+        self._said[kind] = statement
+        event, _ = shared.entry((self._node, statement))
+        if self._evidence is not None and type(statement) is not Proposal:  # which decides nothing
+            self._heard.append((event,))
+        shared.checker.said(self._instance, event.statement, shared.now_us)
+
+    def said(self) -> Sequence[Statement]:
+        """The newest statement of each kind that this node signed in the open slot."""
+        return tuple(self._said.values())
+
+    def wrap(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Parcel:
+        """The message that carries a statement."""
+        waiting = again or isinstance(statement, ViewChange)
+        return self._shared.parcel((self._node, statement), supporting, waiting=waiting)
+
+    def lie(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Parcel:
+        """The message that carries a lie."""
+        self._shared.checker.lied(self._instance, statement)
+        return self.wrap(statement, supporting, again=again)
+
+    def values(self) -> Sequence[Digest]:
+        """The values of the open slot."""
+        return self._shared.values(self._slot).known
+
+    # Messages
+
+    def handle(self, sender: str, message: Message) -> Effects:
+        """Pass statements to the node, or adopt missed decisions."""
+        if type(message) is not Parcel:
+            return self._adopt(sender, message) if isinstance(message, Missed) else ()
+        events = message.events
+        # A host that adopted the last slots also gets their messages, whose bits mean others.
+        if (
+            message.mask
+            and message.slot == self._slot
+            and self._shared.relays[self._slot].skippable
+        ):
+            new = message.mask & ~self._known
+            if not new:
+                return ()
+            self._known |= new
+            if new != message.mask:
+                events = tuple(compress(events, map(new.__and__, message.bits)))
+        if message.notable:
+            self._heard.append(events)
+            if len(self._heard) >= _HEARD_MAX:
+                self._extract_evidence()
+        return events
+
+    def _extract_evidence(self) -> None:
+        """Extract deciding statements from the buffer; most slots end before a peer asks."""
+        if self._evidence is None:
+            return
+        for events in self._heard:
+            for event in events:
+                self._evidence.take(event.sender, event.statement)
+                if type(event.statement) is Proposal:
+                    self._proposed[event.sender, event.statement] = None
+        self._heard.clear()
+
+    def describe(self, message: Message) -> Mapping[str, Word]:
+        """The fields of the trace line for a delivery."""
+        if isinstance(message, Parcel):
+            said = ", ".join(f"{each.sender} {kind_of(each.statement)}" for each in message.events)
+            return {"kind": said, "slot": message.slot}
+        return {"kind": type(message).__name__.lower()}
+
+    # Judging
+
+    def validate(self, candidate: Digest) -> tuple[Cost, Validated]:
+        """A random verdict."""
+        trial, slot = self._shared.trial, self._slot
+        accept = accepts(trial, slot, self._instance)
+        answer = Validated(slot, candidate, accept, reason_of(accept), ())
+        return {Work.VALIDATE: trial.waits.validate_us}, answer
+
+    # State sync
+
+    def serve(self, request: SyncRequest) -> tuple[Cost, Missed | None]:
+        """Answer with certificates, and with this node's statements of the open slot."""
+        self._extract_evidence()
+        found = tuple(self._certificates(request.open_slot)) if request.everything else ()
+        reached = len(self.decisions) + 1
+        said = self._said.values() if reached == self._slot else ()
+        known = (*self._proposed, *((self._node, each) for each in said))
+        parcels = tuple(self._shared.parcel(each, (), waiting=False) for each in known)
+        size = sum(self._shared.entry(each)[1] for one in found for each in one.statements)
+        return NO_COST, Missed(reached, found, parcels, size + sum(p.size_bytes for p in parcels))
+
+    def _certificates(self, first: int) -> Iterator[Certificate]:
+        if self._evidence is not None:
+            for each in self.decisions[first - 1 : first - 1 + SHOWN_MAX]:
+                certificate = self._certificate(self._evidence, each)
+                if certificate is not None:
+                    yield certificate
+
+    def _certificate(self, evidence: Evidence, decision: Decision) -> Certificate | None:
+        slot, value = decision.slot, decision.value
+        statements = evidence.certificate(slot, value, self._node, self._shared.sets)
+        return None if statements is None else Certificate(slot, value, statements)
+
+    def _adopt(self, sender: str, missed: Missed) -> Sequence[Effect]:
+        """Adopt the decisions whose certificates satisfy this hospital's own quorum set."""
+        before = len(self.decisions)
+        effects: list[Effect] = []
+        for certificate in missed.certificates:
+            if certificate.slot != len(self.decisions) + 1:
+                continue
+            try:
+                check(certificate, self._shared.trial.protocol, self._node, self._shared.sets)
+            except CertificateError as error:
+                effects.append(Refused(NodeId(hospital_of(sender)), str(error)))
+                break
+            self._take_over(certificate)
+        answered = Synced(missed.reached, moved=len(self.decisions) > before)
+        return (*effects, answered, *map(Passed, missed.said))
+
+    def _take_over(self, certificate: Certificate) -> None:
+        slot, value, shared = certificate.slot, certificate.value, self._shared
+        self._extract_evidence()
+        if self._evidence is not None:
+            for each in certificate.statements:
+                self._evidence.take(*each)
+        opened_us = self._opened_us if slot == self._slot else shared.now_us
+        self.decisions.append(Decision(slot, value, shared.now_us, opened_us))
+        shared.checker.decided(self._instance, slot, value, shared.now_us)

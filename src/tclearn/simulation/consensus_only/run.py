@@ -1,0 +1,202 @@
+"""Runs one trial and returns its outcome.
+
+Everything follows from the trial and its seed: two runs give the same outcome, on any machine.
+"""
+
+import gc
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.errors import CertificateError
+from tclearn.consensus.proofs.forensics import ForkFinding, convict, fork_culprits
+from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+
+from ..adversaries.fault_model import awaited_instances
+from ..engine.adversary_plugin import OwnAdversary
+from ..engine.clock import Clock
+from ..engine.context import RunContext
+from ..engine.findings import NOBODY
+from ..engine.host import Host
+from ..engine.network import Network, open_network
+from ..engine.plan import RunPlan, plan_of
+from ..engine.protocols import protocol_kind
+from ..engine.trace import Hear
+from .certificates import statements_for
+from .checker import Checker, Fork, by_hospital
+from .fast_path import play, serves
+from .nodes import counted_sets, node_of, trust_of
+from .outcome import Decision, SlotLatency, TrialOutcome
+from .payload import TrialContext, TrialPayload
+from .trial import Trial
+
+__all__ = ["SlotLatency", "TrialOutcome", "run_events", "run_trial", "without_collector"]
+
+
+def run_trial(trial: Trial, hear: Hear | None = None) -> TrialOutcome:
+    """Run a trial with expanded faults; `hear` receives its trace.
+
+    An untraced trial takes the fast path if that supports it. The outcome is the same either way.
+    """
+    outcome = play(trial) if hear is None and serves(trial) else None
+    return run_events(trial, hear) if outcome is None else outcome
+
+
+def run_events(trial: Trial, hear: Hear | None = None) -> TrialOutcome:
+    """Run a trial event by event; see `run_trial`."""
+    with without_collector():
+        return _run(trial, hear)
+
+
+@contextmanager
+def without_collector() -> Iterator[None]:
+    """Pause the cyclic garbage collector, which would take a third of the time of a trial."""
+    enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if enabled:
+            gc.enable()
+
+
+def _run(trial: Trial, hear: Hear | None) -> TrialOutcome:
+    clock = Clock()
+    quiet = [False]
+
+    def time_up() -> None:
+        quiet[0] = clock.quiet
+        clock.stop()
+
+    plan = plan_of(
+        trial.hospitals,
+        trial.instances,
+        counted_sets(trial),
+        trial.network,
+        trial.faults,
+        trial.seed,
+        uniform=trial.uniform,
+    )
+    trust = trust_of(trial.quorum_sets)
+    alone = frozenset(
+        each for each in plan.honest if trust.convinces(NodeId(each), trust.bits[NodeId(each)])
+    )
+    # A hospital that the liars can block need not decide, but any decision of it must agree.
+    watched = plan.correct if plan.lying or plan.adversary else plan.awaited
+    checker = Checker(plan.honest, plan.awaited, watched, alone, trial.slots, clock.stop)
+    adversary = _adversary(trial, plan, clock, checker, trust)
+    network, hosts = _hosts_of(trial, plan, clock, checker, hear)
+    if adversary is not None:
+        for host, _ in hosts:
+            adversary.join(host)
+    clock.call(trial.time_limit_us, time_up)
+    if plan.awaited:
+        clock.play()
+    total = network.total()
+    clock.forget()
+    for host, _ in hosts:
+        host.close()
+    decisions = {host.instance: payload.decisions for host, payload in hosts}
+    findings = checker.findings(quiet=quiet[0])
+    held = frozenset(() if adversary is None else adversary.ever_corrupted)
+    return TrialOutcome(
+        findings if plan.correct else dict.fromkeys(findings, NOBODY),
+        {instance: tuple(decided) for instance, decided in decisions.items()},
+        _latencies(trial, [decisions[each] for each in decisions if each in plan.correct]),
+        total.message_count,
+        total.size_bytes,
+        total.lost_count,
+        sum(host.event_count for host, _ in hosts),
+        clock.now_us,
+        plan.faulty | held,
+        plan.lying | held,
+        _culprits(trial, checker, plan.lying | held),
+        tuple((fork, _fork_finding(trial, checker, fork)) for fork in checker.forks),
+    )
+
+
+def _adversary(
+    trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, trust: Trust
+) -> OwnAdversary | None:
+    """The user's adversary, which starts before all hosts; None if there is none."""
+    if plan.adversary is None:
+        return None
+    held: set[NodeId] = set()
+
+    def changed(hospital: NodeId, slot: int, is_held: bool) -> None:
+        (held.add if is_held else held.remove)(hospital)
+        for instance in plan.correct:
+            if hospital_of(instance) == hospital:
+                checker.held(instance, slot, held=is_held)
+        correct = frozenset(each for each in plan.correct if hospital_of(each) not in held)
+        checker.wait_for(awaited_instances(correct, counted_sets(trial)), correct)
+
+    found = OwnAdversary(*plan.adversary, trust, trial.seed, clock, changed)
+    clock.call(0, found.start)
+    return found
+
+
+def _hosts_of(
+    trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, hear: Hear | None
+) -> tuple[Network, list[tuple[Host, TrialPayload]]]:
+    """Make every host; each starts at time 0."""
+    network = open_network(clock, plan.links)
+
+    def decided(instance: str, slot: int, value: Digest) -> None:
+        checker.decided(instance, slot, value, clock.now_us)
+
+    patience_us = trial.waits.rebroadcast_us
+    context = RunContext(clock, network, decided, hear, patience_us, plan.loses_messages)
+    shared = TrialContext(trial, plan, clock, checker, traced=hear is not None)
+    hosts: list[tuple[Host, TrialPayload]] = []
+    for config in plan.configs:
+        payload = TrialPayload(config.instance, shared)
+        own = None if config.interposer is None else config.interposer.trusts
+        noted = partial(checker.justified, config.instance)
+        node = NodeId(hospital_of(config.instance))
+        host = Host(
+            config, context, payload, partial(node_of, trial, shared.trust, node, own, noted)
+        )
+        host.join()
+        hosts.append((host, payload))
+    return network, hosts
+
+
+def _latencies(trial: Trial, watched: Sequence[Sequence[Decision]]) -> tuple[SlotLatency, ...]:
+    found: list[SlotLatency] = []
+    for index in range(trial.slots):
+        decided = [decisions[index] for decisions in watched if len(decisions) > index]
+        if not decided:
+            break
+        start = min(each.opened_us for each in decided)
+        times = [each.time_us - start for each in decided]
+        last = max(times) if len(decided) == len(watched) else None
+        found.append(SlotLatency(index + 1, min(times), last))
+    return tuple(found)
+
+
+def _culprits(trial: Trial, checker: Checker, lying: frozenset[NodeId]) -> frozenset[NodeId]:
+    """The hospitals that contradicted themselves; the checker has found the honest ones."""
+    found, rule = set(checker.inconsistent), protocol_kind(trial.protocol).contradicts
+    for slot in sorted(checker.said_by) if lying else ():
+        said = by_hospital(checker.said_by[slot])
+        signed = [(node, each) for node in sorted(lying) for each in said.get(node, ())]
+        found.update(convict(signed, rule))
+    return frozenset(found)
+
+
+def _fork_finding(trial: Trial, checker: Checker, fork: Fork) -> ForkFinding | None:
+    """The hospitals that two certificates of one slot convict, given all its statements."""
+    said = by_hospital(checker.said_by.get(fork.slot, {}))
+    transcript = [(node, each) for node, statements in sorted(said.items()) for each in statements]
+    sets, rule = counted_sets(trial), protocol_kind(trial.protocol).contradicts
+    for first in statements_for(fork.first, trial.protocol, said, fork.slot):
+        for second in statements_for(fork.second, trial.protocol, said, fork.slot):
+            try:
+                return fork_culprits(first, second, sets, transcript, rule)
+            except CertificateError:
+                continue
+    return None

@@ -1,0 +1,153 @@
+"""The definition of a trial: coalition, protocol, network, faults and length.
+
+A trial has no models, data, ledger or signatures. In *bare* mode each node receives its justified
+value at once. In *judged* mode the leader proposes a candidate, hospitals accept it with given
+probabilities, and their verdicts justify the values, as in a full run.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import lru_cache
+from typing import Any, Final, Literal, get_args
+
+from tclearn.config.errors import SimulationError
+from tclearn.config.faults import Fault, Twin, twin_of
+from tclearn.config.load import check_code
+from tclearn.config.network import NetworkSection
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import HOSPITALS_MAX, Scenario
+from tclearn.config.sections import BuiltIn, Protocol
+from tclearn.config.units import PPM
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.algorithm import Algorithm
+from tclearn.crypto.keys.identity import NodeId, natural
+
+from ..adversaries import expanded
+
+PROTOCOLS: Final[tuple[BuiltIn, ...]] = get_args(BuiltIn)
+"""Every protocol that is built in."""
+
+SLOTS_MAX: Final = 100_000
+"""The most slots of a trial."""
+_KEPT_MAX = 64
+"""The number of coalitions whose order is cached; each host of a trial asks for it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Waits:
+    """The timeouts of nodes and hosts, in simulated microseconds."""
+
+    proposal_us: int = 5_000_000
+    """For the leader's candidate; in bare mode, until the second value is justified."""
+    verdict_us: int = 5_000_000
+    """For verdicts that justify an outcome."""
+    view_us: int = 2_000_000
+    """PBFT's view 0; it doubles with each view."""
+    view_cap_us: int = 1_800_000_000
+    """PBFT's longest view."""
+    ballot_us: int = 1_000_000
+    """SCP's first nomination round and first ballot, and the increment for each later one."""
+    validate_us: int = 1_000
+    """The time for validating a candidate."""
+    rebroadcast_us: int = 2_000_000
+    """The interval between retransmissions, if messages can be lost."""
+
+
+@dataclass(frozen=True, slots=True)
+class Verdicts:
+    """The probabilities that a hospital accepts a candidate, in millionths."""
+
+    good_ppm: int = PPM
+    """For an honest candidate."""
+    poisoned_ppm: int = 0
+    """For a poisoned candidate."""
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """One seeded run of agreement alone."""
+
+    quorum_sets: Mapping[NodeId, QuorumSet]
+    """The quorum set of each hospital."""
+    protocol: Protocol = "majority"
+    network: NetworkSection = field(default_factory=NetworkSection)
+    faults: tuple[Fault, ...] = ()
+    """The faults, with splits expanded."""
+    seed: int = 0
+    slots: int = 1
+    """The number of consecutive decisions."""
+    time_limit_us: int = 3_600_000_000
+    """T: the simulated time after which an unfinished run is undecided."""
+    waits: Waits = field(default_factory=Waits)
+    mode: Literal["bare", "judged"] = "bare"
+    """Whether values are justified at once, or by verdicts on a candidate."""
+    verdicts: Verdicts = field(default_factory=Verdicts)
+    arguments: Mapping[str, Any] = field(default_factory=dict)
+    """The arguments of a user's protocol."""
+    authority: NodeId | None = None
+    """The certifying node of the protocol `authority`; the first hospital by name if absent."""
+    signature_bytes: int = 3309
+    """The size of a signature; by default that of ML-DSA-65."""
+    uniform: bool = True
+    """Whether `UniformNetwork` may be used; it draws other random numbers than the plain network.
+    """
+
+    def __post_init__(self) -> None:
+        if not 1 <= len(self.quorum_sets) <= HOSPITALS_MAX:
+            found = len(self.quorum_sets)
+            raise SimulationError(f"expected 1 to {HOSPITALS_MAX} hospitals, found {found}")
+        if not 1 <= self.slots <= SLOTS_MAX:
+            raise SimulationError(f"expected 1 to {SLOTS_MAX} slots, found {self.slots}")
+
+    @property
+    def hospitals(self) -> tuple[NodeId, ...]:
+        """The hospitals, in the natural order of their names."""
+        return _in_order(tuple(self.quorum_sets))
+
+    @property
+    def instances(self) -> tuple[str, ...]:
+        """Every node of the run, sorted: the hospitals and the twins."""
+        twins = (twin_of(fault.hospital) for fault in self.faults if isinstance(fault, Twin))
+        return tuple(sorted({*self.quorum_sets, *twins}))
+
+
+@lru_cache(_KEPT_MAX)
+def _in_order(nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
+    return tuple(sorted(nodes, key=natural))
+
+
+def trial_of(scenario: Scenario) -> Trial:
+    """The part of a scenario that agreement alone needs; verdicts are random.
+
+    Raises:
+        SimulationError: A split cannot be computed, or members change.
+    """
+    if scenario.notices:
+        raise SimulationError(
+            "agreement-only runs cannot change members; remove 'notices', or run the "
+            "scenario in full"
+        )
+    check_code(scenario)
+    scenario = expanded(scenario)
+    section = scenario.protocol
+    wait_us = section.round_timeout_us
+    return Trial(
+        declared_quorum_sets(section, scenario.hospitals),
+        section.name,
+        scenario.network,
+        scenario.faults,
+        scenario.seed,
+        scenario.rounds,
+        scenario.time_limit_us,
+        Waits(
+            section.proposal_timeout_us,
+            section.vote_timeout_us,
+            view_us=wait_us,
+            ballot_us=wait_us,
+            rebroadcast_us=section.catch_up_us,
+        ),
+        "judged",
+        arguments=section.arguments,
+        authority=section.authority,
+        signature_bytes=Algorithm(scenario.signature).signature_size,
+    )

@@ -1,0 +1,139 @@
+"""Sends the statements of one host, rewritten if it is Byzantine."""
+
+from collections.abc import Iterable, Sequence
+from itertools import groupby
+from operator import itemgetter
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.statements import Statement, kind_of
+from tclearn.crypto.keys.identity import NodeId
+
+from ..adversaries import Interposer
+from .adversary_plugin import OwnAdversary
+from .context import RunContext
+from .payload import NO_COST, Message, Payload
+from .processor import Processor
+from .trace import Word
+
+Supporting = Sequence[tuple[NodeId, Statement]]
+"""Statements of other nodes that the receivers process first."""
+
+
+class Broadcaster:
+    """The sending side of one host."""
+
+    __slots__ = (
+        "_context",
+        "_instance",
+        "_interposer",
+        "_payload",
+        "_processor",
+        "_supporting",
+        "holder",
+        "peers",
+    )
+
+    def __init__(
+        self,
+        instance: str,
+        peers: tuple[str, ...],
+        context: RunContext,
+        payload: Payload,
+        processor: Processor,
+        interposer: Interposer | None,
+    ) -> None:
+        self.peers = peers
+        """Every instance of another hospital."""
+        self._instance = instance
+        self._context = context
+        self._payload = payload
+        self._processor = processor
+        self._interposer = interposer
+        self._supporting: dict[Statement, Supporting] = {}
+        self.holder: OwnAdversary | None = None
+        """The adversary that sends instead of the node, if it has corrupted the hospital."""
+
+    def forget(self) -> None:
+        """Forget the supporting statements when another slot opens."""
+        self._supporting.clear()
+
+    def mute(self, slot: int) -> bool:
+        """Whether the host is silent in this slot."""
+        return self._interposer is not None and self._interposer.is_silent(slot)
+
+    def say(self, statement: Statement, supporting: Supporting, *, again: bool = False) -> None:
+        """Send a recorded statement to every peer, once it is signed."""
+        if supporting:
+            self._supporting[statement] = supporting
+        if self.holder is not None:
+            self.holder.speaks(self._instance, statement, self._payload.values())
+        elif self._interposer is not None:
+            self._lie(self._interposer, statement, supporting, again=again)
+        elif (message := self._payload.wrap(statement, supporting, again=again)) is not None:
+            if self._context.hear is not None:
+                self._note(statement, message)
+            if again or not self._payload.signing:
+                self.post(self.peers, message)
+            else:
+                self._processor.after(self._payload.signing, self.post, self.peers, message)
+
+    def repeat(self, statement: Statement) -> None:
+        """Retransmit a statement with its supporting statements."""
+        if self.holder is None:
+            self.say(statement, self._supporting.get(statement, ()), again=True)
+
+    def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
+        """Sign and send an adversary's statement, to some peers or to all."""
+        wanted = None if receivers is None else set(receivers)
+        to = self.peers if wanted is None else tuple(x for x in self.peers if x in wanted)
+        message = self._payload.lie(statement, self._supporting.get(statement, ()), again=False)
+        if message is not None and to and not self._processor.down:
+            self._processor.after(self._payload.signing, self.post, to, message)
+
+    def post(self, receivers: tuple[str, ...], message: Message) -> None:
+        """Send a message to some peers at once."""
+        outsiders = self._payload.outsiders
+        if outsiders and message.slot is not None:
+            receivers = tuple(each for each in receivers if each not in outsiders)
+            if not receivers:
+                return
+        network = self._context.network
+        network.broadcast(self._instance, receivers, message, message.size_bytes, message.slot)
+
+    def _lie(
+        self, interposer: Interposer, statement: Statement, supporting: Supporting, *, again: bool
+    ) -> None:
+        """Send each peer the interposer's version of a statement, validly signed."""
+        if self.mute(statement.slot):
+            return
+        message = self._payload.wrap(statement, supporting, again=again)
+        if message is None:
+            return
+        outgoing = interposer.outgoing_to(self.peers, statement, self._payload.values())
+        made: dict[Statement, Message | None] = {statement: message}
+        sent: list[tuple[tuple[str, ...], Message]] = []
+        for said, neighbours in groupby(zip(self.peers, outgoing, strict=True), itemgetter(1)):
+            if said is None:
+                continue
+            if said not in made:
+                made[said] = self._payload.lie(said, supporting, again=again)
+            if (told := made[said]) is not None:
+                sent.append((tuple(map(itemgetter(0), neighbours)), told))
+        if self._context.hear is not None:
+            self._note(statement, message)
+        cost = NO_COST if again else self._payload.signing
+        self._processor.after(cost, self._send_each, sent)
+
+    def _send_each(self, sent: Sequence[tuple[tuple[str, ...], Message]]) -> None:
+        for receivers, message in sent:
+            self.post(receivers, message)
+
+    def _note(self, statement: Statement, message: Message) -> None:
+        if self._context.hear is not None:
+            words: dict[str, Word] = {
+                "kind": kind_of(statement),
+                "by": hospital_of(self._instance),
+                "slot": statement.slot,
+                "bytes": message.size_bytes,
+            }
+            self._context.hear(self._context.clock.now_us, "send", self._instance, words)

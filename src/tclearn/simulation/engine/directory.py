@@ -1,0 +1,216 @@
+"""The directory of one run: made once, never over another run, readable by the audit alone.
+
+    run.json  scenario.yaml  inputs/  ledger/<instance>/  blobs/  trace.jsonl  metrics/*.csv
+
+``run.json`` says "running" from the first moment, so that a run that was killed shows as such.
+"""
+
+import json
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from types import MappingProxyType
+from typing import Any, Protocol
+
+from tclearn.ledger.audit.evidence_files import EVIDENCE_FOLDER
+from tclearn.ledger.audit.summary import SUMMARY_FILE
+from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.evidence.verify import Evidence, encode_evidence
+from tclearn.ledger.storage.blobs import BlobStore, seal_store
+from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, write_private
+from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, MemoryBlobs, MemoryLedger
+from tclearn.osutil.directories import REMEDY, ResultDirectory
+
+from .resume_point import Barrier, forget_barriers, go_back, keep_barrier, remove_ledger
+
+SCENARIO_FILE = "scenario.yaml"
+"""The resolved scenario, every default spelled out."""
+INPUTS_FOLDER = "inputs"
+"""Copies of the files that the scenario names, except the data."""
+TRACE_FILE = "trace.jsonl"
+"""The trace of messages and decisions."""
+METRICS_FOLDER = "metrics"
+"""Tables as CSV."""
+
+
+class RunStore(Protocol):
+    """The storage of a run in progress."""
+
+    @property
+    def trace(self) -> Path | None:
+        """The file of the trace, if it is kept."""
+        ...
+
+    @property
+    def models(self) -> Blobs:
+        """The models and proofs that ledgers name."""
+        ...
+
+    def seal(self, key: bytes) -> None:
+        """Encrypt models and proofs with this key."""
+        ...
+
+    def store(self, instance: str) -> LedgerStore:
+        """The storage of an instance, which survives its crashes."""
+        ...
+
+    def forget(self, instance: str) -> None:
+        """Remove the storage of an instance that never joined."""
+        ...
+
+    def keep_private(
+        self, instance: str, name: str, content: bytes, *, durable: bool = False
+    ) -> None:
+        """Replace a file in an instance's own folder, which may name patients."""
+        ...
+
+    def keep_barrier(self, barrier: Barrier) -> None:
+        """Save the state needed to resume from here; no file may be open."""
+        ...
+
+    def keep_evidence(self, name: str, evidence: Evidence) -> None:
+        """Keep a proof of misconduct; the first of a name stays."""
+        ...
+
+
+class MemoryRun:
+    """A run in memory, of which only the outcome remains."""
+
+    trace = None
+
+    def __init__(self) -> None:
+        self.models = MemoryBlobs()
+        """The models and proofs that ledgers name."""
+        self.evidence: dict[str, Evidence] = {}
+        """Proofs of misconduct."""
+        self._stores: dict[str, MemoryLedger] = {}
+
+    def seal(self, key: bytes) -> None:
+        """Encrypt nothing: no other party reads this memory."""
+
+    def store(self, instance: str) -> MemoryLedger:
+        """The storage of an instance."""
+        return self._stores.setdefault(instance, MemoryLedger())
+
+    def forget(self, instance: str) -> None:
+        """Remove the storage of an instance that never joined."""
+        self._stores.pop(instance, None)
+
+    def keep_private(
+        self, instance: str, name: str, content: bytes, *, durable: bool = False
+    ) -> None:
+        """Keep nothing: only an auditor reads these files."""
+
+    def keep_barrier(self, barrier: Barrier) -> None:
+        """Save nothing: a run in memory cannot be resumed."""
+
+    def keep_evidence(self, name: str, evidence: Evidence) -> None:
+        """Keep a proof of misconduct; the first of a name stays."""
+        self.evidence.setdefault(name, evidence)
+
+
+class RunDirectory(ResultDirectory):
+    """Paths of a run, and its summary."""
+
+    kind = "run"
+
+    def __init__(self, path: Path) -> None:
+        super().__init__(path)
+        self.trace = path / TRACE_FILE
+        """The trace."""
+        self.blobs = path / BLOBS_FOLDER
+        """The models."""
+        self.metrics = path / METRICS_FOLDER
+        """The tables."""
+        self.evidence = path / EVIDENCE_FOLDER
+        """Proofs of misconduct."""
+
+    def ledger(self, instance: str) -> Path:
+        """The replica of an instance: ``hospital-5/twin`` is in ``hospital-5.twin``."""
+        return self.path / LEDGER_FOLDER / replica_name(instance)
+
+    @property
+    def models(self) -> BlobStore:
+        """The models and proofs that ledgers name."""
+        return BlobStore(self.blobs)
+
+    def seal(self, key: bytes) -> None:
+        """Encrypt all models and proofs with this key."""
+        seal_store(self.blobs, key)
+
+    def store(self, instance: str) -> DiskLedger:
+        """The storage of an instance in its folder."""
+        return DiskLedger(self.ledger(instance))
+
+    def keep_barrier(self, barrier: Barrier) -> None:
+        """Save the state needed to resume from here; no file may be open.
+
+        Raises:
+            StoreError: When it cannot be written.
+        """
+        keep_barrier(self.path, self.path / LEDGER_FOLDER, barrier)
+
+    def keep_private(
+        self, instance: str, name: str, content: bytes, *, durable: bool = False
+    ) -> None:
+        """Replace a file in an instance's own folder, which may name patients."""
+        with self.writing():
+            folder = self.path / HOSPITALS_FOLDER / replica_name(instance)
+            write_private(folder / name, content, durable=durable)
+
+    def forget_barriers(self) -> None:
+        """Remove the saved barriers of a finished run."""
+        forget_barriers(self.path)
+
+    def go_back(self) -> Barrier:
+        """Restore the ledgers to their state at the last barrier.
+
+        Raises:
+            StoreError: When there is none, or it cannot be done.
+        """
+        return go_back(self.path, self.path / LEDGER_FOLDER)
+
+    def forget(self, instance: str) -> None:
+        """Remove the folder of an instance that never joined."""
+        with suppress(OSError, StoreError):
+            remove_ledger(self.ledger(instance))
+
+    def occupied(self, entry: str) -> Exception:
+        """Return the error for a directory that is not empty."""
+        if not (self.path / SUMMARY_FILE).exists():
+            return super().occupied(entry)
+        return StoreError(f"{self.path} contains another run; {REMEDY}, or remove it")
+
+    def create(
+        self,
+        scenario_text: str,
+        summary: Mapping[str, Any],
+        inputs: Mapping[str, bytes] = MappingProxyType({}),
+    ) -> None:
+        """Create the directory with the scenario, the files it names, and a first summary."""
+        self.check_free()
+        with self.writing():
+            self.path.mkdir(parents=True, exist_ok=True)
+            try:  # of two runs that start at once, only one creates this file
+                (self.path / SUMMARY_FILE).touch(exist_ok=False)
+            except FileExistsError:
+                raise self.occupied(SUMMARY_FILE) from None
+        self.write_summary(summary)
+        self.write(SCENARIO_FILE, scenario_text.encode())
+        for name, content in inputs.items():
+            self.write(f"{INPUTS_FOLDER}/{name}", content)
+
+    def keep_evidence(self, name: str, evidence: Evidence) -> None:
+        """Store a proof of misconduct, unless one of this name exists."""
+        if not (self.evidence / f"{name}.cbor").exists():
+            self.write(f"{EVIDENCE_FOLDER}/{name}.cbor", encode_evidence(evidence))
+
+    def write_summary(self, summary: Mapping[str, Any]) -> None:
+        """Replace ``run.json``."""
+        self.write(SUMMARY_FILE, (json.dumps(summary, indent=2) + "\n").encode())
+
+
+def replica_name(instance: str) -> str:
+    """The folder of an instance's replica."""
+    return instance.replace("/", ".")

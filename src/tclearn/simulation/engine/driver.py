@@ -1,0 +1,182 @@
+"""Gives inputs to one consensus node, and carries out its outputs in order."""
+
+from collections.abc import Callable, Sequence
+
+from tclearn.consensus.messages import (
+    Accuse,
+    AskValidation,
+    Begin,
+    Broadcast,
+    CancelTimer,
+    Externalize,
+    Input,
+    Learn,
+    Node,
+    Output,
+    Recall,
+    Record,
+    Reject,
+    SetTimer,
+    Validated,
+)
+from tclearn.consensus.statements import kind_of
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+
+from .adversary_plugin import OwnAdversary
+from .broadcaster import Broadcaster
+from .context import RunContext
+from .instances import InstanceConfig
+from .payload import Effects, Opening, Payload
+from .processor import Processor
+from .synchroniser import REPEAT
+from .timers import Timers
+from .trace import Word, short, words_of
+
+
+class NodeDriver:
+    """Drives the node of one host."""
+
+    __slots__ = (
+        "_broadcaster",
+        "_config",
+        "_context",
+        "_holder",
+        "_leader",
+        "_make_node",
+        "_node",
+        "_payload",
+        "_processor",
+        "_resume",
+        "_timers",
+        "decided",
+        "fresh",
+        "open",
+        "slot",
+        "step",
+    )
+
+    def __init__(
+        self,
+        config: InstanceConfig,
+        context: RunContext,
+        payload: Payload,
+        make_node: Callable[[], Node],
+        timers: Timers,
+        processor: Processor,
+        broadcaster: Broadcaster,
+        resume: Callable[[Effects], None],
+    ) -> None:
+        """Make a new node; `resume` carries out the effects of a validation."""
+        self._leader = NodeId(config.instance)
+        self.slot = 0
+        """The open slot, or the last one."""
+        self.open = False
+        """Whether the slot still has to be decided."""
+        self.decided: Digest | None = None
+        """The value that the node decided in the slot, until it is recorded."""
+        self._config = config
+        self._context = context
+        self._payload = payload
+        self._make_node = make_node
+        self._timers = timers
+        self._processor = processor
+        self._broadcaster = broadcaster
+        self._resume = resume
+        self._holder: OwnAdversary | None = None
+        self.renew()
+
+    def renew(self) -> None:
+        """Make a node without state: at the start, after a crash, or for new members."""
+        self._node = self._make_node()
+        self.step = self._node.step
+        """Gives the node an input."""
+        self.fresh = True
+        """Whether the node has seen no slot yet."""
+        self.hold(self._holder)
+
+    def hold(self, by: "OwnAdversary | None") -> None:
+        """Let an adversary see the node's inputs and send instead of it; None releases it."""
+        self._holder = self._broadcaster.holder = by
+        step = self._node.step
+        if by is None:
+            self.step = step
+            return
+        instance = self._config.instance
+
+        def heard(event: Input) -> tuple[Output, ...]:
+            by.heard(instance, event)
+            return step(event)
+
+        self.step = heard
+
+    def begin(self, opening: Opening) -> None:
+        """Open a slot, and give the node the statements that it signed there before a crash."""
+        self._leader = opening.leader
+        self.feed(
+            Begin(opening.slot, opening.leader, opening.absent, opening.previous, opening.excluded)
+        )
+        said = tuple(self._payload.said())
+        if said:
+            self.feed(Recall(said))
+        if self.fresh:
+            self.fresh = False
+            for claimed in self._config.claimed:
+                self.feed(Learn(claimed))
+
+    def feed(self, event: Input) -> None:
+        """Give the node an input, and carry out its outputs."""
+        outputs = self.step(event)
+        if outputs:
+            self.carry_out(outputs)
+
+    def carry_out(self, outputs: Sequence[Output]) -> None:
+        """Carry out the node's outputs in order."""
+        for output in outputs:
+            match output:
+                case Record(statement=statement):
+                    self._payload.record(statement)
+                    if self._context.hear is not None:
+                        kind, slot = kind_of(statement), statement.slot
+                        self.note(kind, slot=slot, **words_of(statement))
+                case Broadcast(statement=statement, supporting=supporting):
+                    self._broadcaster.say(statement, supporting)
+                case SetTimer(slot=slot, timer=timer, delay_us=delay_us):
+                    self._timers.set(timer, slot, delay_us)
+                case CancelTimer(timer=timer):
+                    self._timers.cancel(timer)
+                case Externalize(value=value):
+                    self._decide(value)
+                case AskValidation(candidate=candidate):
+                    self._validate(candidate)
+                case Accuse(node=node):
+                    self.note("accuse", node=node)
+                    self._payload.accuse(output)
+                case Reject(sender=sender, reason=reason):
+                    self.note("refuse", **{"from": sender, "reason": reason})
+
+    def note(self, event: str, **words: Word) -> None:
+        """Write a line of the trace, if the run is traced."""
+        if self._context.hear is not None:
+            self._context.hear(self._context.clock.now_us, event, self._config.instance, words)
+
+    def _decide(self, value: Digest) -> None:
+        self._context.externalized(self._config.instance, self.slot, value)
+        if self.open and self.decided is None:
+            self.decided = value
+            self._timers.cancel(REPEAT)
+            self.note("externalize", slot=self.slot, value=short(value))
+
+    def _validate(self, candidate: Digest) -> None:
+        found = self._payload.validate(candidate)
+        if found is None:
+            return
+        cost, answer = found
+        if self._config.interposer is not None:
+            answer = self._config.interposer.judge(answer, self._leader)
+        self._processor.after(cost, self._validated, answer)
+
+    def _validated(self, answer: Validated) -> None:
+        if answer.slot == self.slot:
+            self.feed(answer)
+            self._resume(self._payload.validated(answer))

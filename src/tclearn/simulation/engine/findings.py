@@ -1,0 +1,74 @@
+"""The status of an invariant: held, violated or undecided.
+
+Shared by `simulation.coalition` and `simulation.consensus_only`.
+"""
+
+from dataclasses import dataclass
+from enum import StrEnum, unique
+from typing import Final
+
+
+class Status(StrEnum):
+    """The status of an invariant."""
+
+    HELD = "held"
+    """It was not violated, and no later event can violate it."""
+    VIOLATED = "violated"
+    """It was violated at the named event."""
+    UNDECIDED = "undecided"
+    """The run ended too early to tell."""
+    ANY = "any"
+    """Only in expectations: every status is acceptable."""
+
+
+class Invariant(StrEnum):
+    """An invariant of a full run."""
+
+    AGREEMENT = "agreement"
+    VALIDITY = "validity"
+    CHAIN = "chain"
+    TERMINATION = "termination"
+    CONTAINMENT = "containment"
+    ACCOUNTABILITY = "accountability"
+    LEARNING = "learning"
+    BUDGET = "budget"
+    CONFIDENTIALITY = "confidentiality"
+    OPENING = "opening"
+
+
+CONDITIONAL: Final = frozenset({Invariant.BUDGET, Invariant.CONFIDENTIALITY, Invariant.OPENING})
+"""The invariants that apply only with differential privacy or secure aggregation."""
+
+
+@unique
+class Ending(StrEnum):
+    """The reason why a full run stopped: its status in ``run.json``."""
+
+    FINISHED = "finished"
+    """Every correct hospital was done, or no events remained."""
+    TIME_LIMIT = "time-limit"
+    """The scenario's time was up."""
+    STALLED = "stalled"
+    """Only retransmissions and a protocol's timers remained."""
+    INTERRUPTED = "interrupted"
+    """A signal stopped the run; a replay goes further."""
+
+
+WHOLE: Final[frozenset[str]] = frozenset(Ending) - {Ending.INTERRUPTED}
+"""The endings that a replay reaches too."""
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """The state of one invariant at the end of a run."""
+
+    status: Status
+    """Held, violated or undecided."""
+    reason: str
+    """One sentence; where violated, it names the event."""
+    time_us: int | None = None
+    """Simulated time of the violation."""
+
+
+NOBODY = Finding(Status.UNDECIDED, "no hospital is correct")
+"""The finding of a run in which no hospital follows the protocol to the end."""

@@ -1,0 +1,281 @@
+"""One host: a consensus node in simulated time, and a payload that the node agrees about.
+
+The host opens slots, passes messages and timers to the node, and carries out the payload's effects.
+It decides nothing itself. A crash discards the node, its timers and all waiting messages; the
+payload keeps the disk state. A lagging host asks the others, and adopts only decisions that its
+payload has verified.
+"""
+
+from collections.abc import Callable, Iterable
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.messages import Node, Receive, TimerExpired
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.keys.identity import NodeId
+
+from .adversary_plugin import OwnAdversary
+from .broadcaster import Broadcaster
+from .context import RunContext
+from .driver import NodeDriver
+from .instances import InstanceConfig
+from .payload import (
+    Compute,
+    Effects,
+    Finished,
+    Message,
+    Opening,
+    Passed,
+    Payload,
+    Post,
+    Refused,
+    Synced,
+    SyncRequest,
+    Wait,
+)
+from .processor import Processor
+from .synchroniser import BEHIND, REPEAT, WAITING_MAX, Inbox, Synchroniser
+from .timers import Due, Timers
+
+
+class Host:
+    """One instance: a hospital, or the twin that runs under its key."""
+
+    def __init__(
+        self,
+        config: InstanceConfig,
+        context: RunContext,
+        payload: Payload,
+        make_node: Callable[[], Node],
+    ) -> None:
+        """Connect to the network; `join` starts the host."""
+        self.instance = config.instance
+        """Its name in the run."""
+        self.node = NodeId(hospital_of(config.instance))
+        """The hospital whose key it uses."""
+        self.payload = payload
+        """The subject of the agreement."""
+        self.event_count = 0
+        """Messages and timers that it handled."""
+        self.timers = Timers(context.clock, self._expire)
+        self.processor = Processor(context.clock)
+        self._handle = payload.handle
+        self._config = config
+        self._context = context
+        self._inbox = Inbox()
+        self._broadcaster = Broadcaster(
+            config.instance, config.peers, context, payload, self.processor, config.interposer
+        )
+        parts = (self.timers, self.processor, self._broadcaster)
+        self._driver = NodeDriver(config, context, payload, make_node, *parts, self._resume)
+        self._sync = Synchroniser(self.node, payload, self._inbox, *parts, context)
+        direct = not payload.verifies and context.hear is None
+        context.network.connect(config.instance, self._deliver if direct else self.receive)
+
+    # From outside
+
+    @property
+    def waits(self) -> bool:
+        """Whether its node has a timer, so that the protocol may continue without a message."""
+        return any(name not in (BEHIND, REPEAT) for _, name in self.timers.due())
+
+    def join(self) -> None:
+        """Schedule the start of the host, and its crashes and recoveries."""
+        self._context.clock.call(0, self.start)
+        self._schedule()
+
+    def begin_again(self) -> None:
+        """After a barrier: restart from the disk, unless the host is down at this time."""
+        self._sync.forget()
+        self._schedule()
+        if self._config.is_down(self._context.clock.now_us):
+            self.halt()
+        else:
+            self._context.clock.call(0, self.recover)
+
+    def _schedule(self) -> None:
+        """Schedule the remaining crashes and recoveries."""
+        clock = self._context.clock
+        for time_us, runs in self._config.turns(clock.now_us):
+            clock.call(time_us - clock.now_us, self.recover if runs else self.crash)
+
+    def start(self) -> None:
+        """Open the first slot."""
+        self.payload.start()
+        self._next()
+        self._settle()
+
+    def restore(self, slot: int, due: Iterable[Due], *, decided: bool) -> None:
+        """Restore the slot and the timers; the caller restores the node and the payload."""
+        driver = self._driver
+        driver.slot, driver.open, driver.decided = slot, not decided, None
+        self.timers.restore(due, slot)
+
+    def hold(self, by: OwnAdversary | None) -> int:
+        """Let an adversary control the host, or none; return the first slot that this affects."""
+        self._driver.hold(by)
+        return self._driver.slot + (not self._driver.open)
+
+    def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
+        """Sign and send an adversary's statement."""
+        self._broadcaster.dictate(statement, receivers)
+
+    def receive(self, sender: str, message: Message) -> None:
+        """Trace the arrival of a message, and deliver it after the time for verifying it."""
+        if self.processor.down:
+            self.event_count += 1
+            return
+        hear = self._context.hear
+        if hear is not None and (words := self.payload.describe(message)) is not None:
+            hear(self._context.clock.now_us, "deliver", self.instance, {"from": sender, **words})
+        self.processor.after(self.payload.effort(message), self._deliver, sender, message)
+
+    def crash(self) -> None:
+        """Trace the crash, and halt."""
+        self._driver.note("crash")
+        self.halt()
+
+    def halt(self) -> None:
+        """Discard all state that is not on the disk."""
+        if self.processor.down:
+            return
+        self.processor.crash()
+        self.timers.forget()
+        self._inbox.clear()
+        self._driver.open, self._driver.decided = False, None
+        self.payload.stop()
+
+    def recover(self) -> None:
+        """Restart from the disk, and ask the peers for missed decisions."""
+        driver = self._driver
+        self.processor.recover()
+        self.payload.start()
+        driver.renew()
+        self._sync.unanswered = True
+        self._next()
+        driver.note("recover", height=driver.slot - 1)
+        # A finished host asks too: its request shows the others that they lag.
+        self._sync.ask(driver.slot)
+        if driver.open:
+            self._sync.ask_later(driver.slot)
+        self._settle()
+
+    def close(self) -> None:
+        """Break the reference cycles of a finished run, so that it is freed at once."""
+        self.timers.forget()
+        del self._context, self._broadcaster, self.timers, self._driver, self._sync
+
+    # Slots
+
+    def _settle(self) -> None:
+        """Record decisions and open the next slot, until a slot stays undecided."""
+        driver = self._driver
+        while driver.decided is not None:
+            effects = self.payload.decided(driver.decided)
+            if effects is None:
+                self._sync.ask_later(driver.slot)
+                return
+            driver.decided = None
+            self._carry(effects)
+            self._next()
+
+    def _next(self) -> None:
+        """Open the slot after the last one that is decided."""
+        driver = self._driver
+        driver.decided = None
+        self.timers.forget()
+        self._broadcaster.forget()
+        opening = self.payload.open()
+        driver.slot = opening.slot
+        driver.open = isinstance(opening, Opening)
+        if isinstance(opening, Finished):
+            # A node that has seen nothing of the last slot cannot help in it.
+            driver.slot -= opening.helps and not driver.fresh
+            self._carry(opening.effects)
+            return
+        if opening.others:
+            driver.renew()
+        driver.begin(opening)
+        if opening.repeats and driver.decided is None:
+            self._sync.repeat_from_now(opening.slot)
+        self._carry(opening.effects)
+        for sender, message in self._inbox.take(opening.slot):
+            self._take(sender, message)
+
+    # Messages
+
+    def _deliver(self, sender: str, message: Message) -> None:
+        """Handle a message; the network calls this directly if nothing is verified or traced."""
+        self.event_count += 1
+        driver = self._driver
+        if message.slot == driver.slot and driver.open:  # nearly all messages
+            for effect in self._handle(sender, message):
+                if type(effect) is not Receive:
+                    self._carry((effect,))
+                elif outputs := driver.step(effect):
+                    driver.carry_out(outputs)
+        elif not self.processor.down:
+            self._take(sender, message)
+        if driver.decided is not None:
+            self._settle()
+
+    def _take(self, sender: str, message: Message) -> None:
+        slot, driver = message.slot, self._driver
+        if slot == driver.slot:
+            self._carry(self._handle(sender, message))
+            if message.waiting and not driver.open:
+                self._sync.send_decision(sender, slot, driver.slot)
+        elif slot is None and not isinstance(message, SyncRequest):
+            self._carry(self._handle(sender, message))
+        elif not self._sync.take(sender, message, driver.slot, is_open=driver.open):
+            reason = f"more than {WAITING_MAX} messages of this sender wait"
+            driver.note("refuse", **{"from": sender, "reason": reason})
+
+    # Effects of the payload
+
+    def _resume(self, effects: Effects) -> None:
+        self._carry(effects)
+        self._settle()
+
+    def _carry(self, effects: Effects) -> None:
+        for effect in effects:
+            match effect:
+                case Post(receivers=receivers, message=message, cost=cost):
+                    if not self._broadcaster.mute(message.slot or self._driver.slot):
+                        self.processor.after(cost, self._broadcaster.post, receivers, message)
+                case Compute(cost=cost, key=key, slot=slot):
+                    self.processor.after(cost, self._due, key, slot)
+                case Wait(delay_us=delay_us, key=key, slot=slot):
+                    self.processor.at(delay_us, self._due, key, slot)
+                case Synced(slot=slot, moved=moved):
+                    self._synced(slot, moved=moved)
+                case Passed(message=message):
+                    self._take("", message)
+                case Refused(node=node, reason=reason):
+                    self._driver.note("refuse", **{"from": node, "reason": reason})
+                case _:
+                    self._driver.feed(effect)
+
+    def _synced(self, slot: int, *, moved: bool) -> None:
+        """Continue after the adopted decisions, and ask for the remaining ones."""
+        self._sync.unanswered = False
+        if moved:
+            self._next()
+        if self._sync.compare(self._driver.slot, slot, is_open=self._driver.open) and moved:
+            self._sync.ask(self._driver.slot)
+
+    # Time
+
+    def _due(self, key: str, slot: int | None) -> None:
+        if slot is None or slot >= self._driver.slot:
+            self._resume(self.payload.due(key, slot))
+
+    def _expire(self, timer: str, slot: int) -> None:
+        self.event_count += 1
+        driver = self._driver
+        if timer == REPEAT:
+            self._sync.repeat(driver.slot)
+        elif timer != BEHIND:
+            driver.feed(TimerExpired(slot, timer))
+        elif driver.open:
+            self._sync.ask_if_behind(driver.slot, decided=driver.decided is not None)
+        self._settle()

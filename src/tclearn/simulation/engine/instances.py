@@ -1,0 +1,97 @@
+"""The configuration of each instance of a run: a hospital or a twin, with its faults."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property, lru_cache
+
+from tclearn.config.faults import Crash, Fault, hospital_of
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.identity import natural
+
+from ..adversaries import Interposer, interposer_of
+
+
+@dataclass(frozen=True)
+class InstanceConfig:
+    """The peers of one instance, and its deviations from the protocol."""
+
+    instance: str
+    """Its name in the run: the hospital's, or the hospital's with ``/twin``."""
+    peers: tuple[str, ...]
+    """Every instance of another hospital."""
+    interposer: Interposer | None = None
+    """Rewrites the statements of a Byzantine instance."""
+    claimed: tuple[QuorumSet, ...] = ()
+    """The false quorum sets that Byzantine peers announce to it."""
+    crashes: tuple[tuple[int, int | None], ...] = ()
+    """The times of each crash and recovery, in microseconds; None for no recovery."""
+
+    def instances_of(self, *hospitals: str) -> tuple[str, ...]:
+        """The peers that run under the keys of these hospitals, twins included."""
+        if len(hospitals) == 1:
+            return self._by_hospital.get(hospitals[0], ())
+        return tuple(peer for peer in self.peers if hospital_of(peer) in hospitals)
+
+    @cached_property
+    def _by_hospital(self) -> Mapping[str, tuple[str, ...]]:
+        found: dict[str, tuple[str, ...]] = {}
+        for peer in self.peers:
+            found[hospital_of(peer)] = (*found.get(hospital_of(peer), ()), peer)
+        return found
+
+    def is_down(self, now_us: int) -> bool:
+        """Whether it crashed before this time and has not recovered."""
+        return any(
+            crash_us < now_us and (recover_us is None or recover_us >= now_us)
+            for crash_us, recover_us in self.crashes
+        )
+
+    def turns(self, now_us: int) -> Iterator[tuple[int, bool]]:
+        """Yield the time of each remaining crash or recovery, and whether it runs afterwards."""
+        for crash_us, recover_us in self.crashes:
+            if crash_us >= now_us:
+                yield crash_us, False
+            if recover_us is not None and recover_us >= now_us:
+                yield recover_us, True
+
+
+def configs_of(
+    faults: Sequence[Fault], instances: Iterable[str], seed: int
+) -> tuple[InstanceConfig, ...]:
+    """Configure every instance from expanded faults; a twin crashes with its hospital."""
+    ordered = tuple(sorted(instances, key=natural))
+    of = {instance: hospital_of(instance) for instance in ordered}
+    interposers: dict[str, Interposer] = {}
+    faulty = {hospital for fault in faults for hospital in fault.subjects}
+    for instance in (each for each in ordered if of[each] in faulty):
+        found = interposer_of(faults, instance, ordered, seed)
+        if found is not None:
+            interposers[instance] = found
+    claiming = {liar: each for liar, each in interposers.items() if each.slices is not None}
+    crashes = [fault for fault in faults if isinstance(fault, Crash)]
+    return tuple(
+        InstanceConfig(
+            instance,
+            peers,
+            interposers.get(instance),
+            tuple(_claimed(claiming, instance)),
+            tuple(
+                (each.at_us, each.recover_us) for each in crashes if each.hospital == of[instance]
+            ),
+        )
+        for instance, peers in zip(ordered, _peers(ordered), strict=True)
+    )
+
+
+@lru_cache(maxsize=4)  # the replications of a study have the same instances
+def _peers(instances: tuple[str, ...]) -> Sequence[tuple[str, ...]]:
+    """The instances of other hospitals, for each instance."""
+    of = {instance: hospital_of(instance) for instance in instances}
+    return [tuple(peer for peer in instances if of[peer] != of[each]) for each in instances]
+
+
+def _claimed(interposers: dict[str, Interposer], receiver: str) -> Iterable[QuorumSet]:
+    for liar, interposer in interposers.items():
+        claimed = interposer.claims(receiver)
+        if claimed is not None and liar != receiver:
+            yield claimed

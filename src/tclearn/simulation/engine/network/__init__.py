@@ -1,0 +1,120 @@
+"""The simulated network: one way to open it, and a fast path where all links are alike."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, Protocol
+
+from tclearn.config.faults import Fault
+from tclearn.config.network import NetworkSection
+
+from ..clock import Clock
+from .channel import Traffic
+from .network import RoutedNetwork
+from .partitions import Disturbances, disturbances_of
+from .topology import build
+from .uniform import UniformNetwork, serves
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = [
+    "Links",
+    "Network",
+    "Traffic",
+    "delays",
+    "links_of",
+    "open_network",
+    "partitions",
+    "uniform",
+]
+
+_GRAPHS_KEPT = 4
+"""Graphs that are kept for the next replication of a study."""
+
+
+class Network(Protocol):
+    """Carries messages between instances in simulated time."""
+
+    def connect(self, instance: str, receive: Callable[[str, Any], None]) -> None:
+        """Let an instance (a hospital, or its twin at the same place) send and receive."""
+
+    def send(
+        self, sender: str, receiver: str, message: Any, size_bytes: int, slot: int | None = None
+    ) -> None:
+        """Put a message on its way; its receiver is called with the sender when it arrives."""
+
+    def broadcast(
+        self,
+        sender: str,
+        receivers: tuple[str, ...],
+        message: Any,
+        size_bytes: int,
+        slot: int | None = None,
+    ) -> None:
+        """Send a message to each receiver in turn; the same tuple each time is faster."""
+
+    def traffic(self) -> Mapping[tuple[str, str], Traffic]:
+        """The traffic so far, sorted by sender and receiver."""
+
+    def worst_loss(self) -> float:
+        """The highest probability, over all pairs, that a message is never delivered."""
+
+    def total(self) -> Traffic:
+        """The traffic so far of all instances."""
+
+
+@dataclass(frozen=True, slots=True)
+class Links:
+    """A resolved network: opening it reads no file."""
+
+    section: NetworkSection
+    """Latency, loss and bandwidth."""
+    disturbances: Disturbances
+    """Partitions, firewalls and extra delays."""
+    graph: "nx.Graph[str] | None"
+    """The links; None if all are the same and `UniformNetwork` applies."""
+    seed: int
+    """The seed of the run."""
+
+
+def links_of(
+    section: NetworkSection,
+    hospitals: Sequence[str],
+    seed: int,
+    faults: Sequence[Fault] = (),
+    *,
+    uniform: bool = True,
+) -> Links:
+    """Resolve the network of a run: its graph, and the faults that the network carries out.
+
+    `uniform` allows `UniformNetwork`, which draws other random numbers than the plain network.
+
+    Raises:
+        ScenarioError: A file that the section names cannot be read.
+        SimulationError: No graph of this kind was found.
+    """
+    disturbances = disturbances_of(faults)
+    plain = uniform and serves(section, disturbances)
+    graph = None if plain else _graph(section, hospitals, seed)
+    return Links(section, disturbances, graph, seed)
+
+
+def open_network(clock: Clock, links: Links) -> Network:
+    """Open the network of a run."""
+    section, disturbances, seed = links.section, links.disturbances, links.seed
+    if links.graph is None:
+        return UniformNetwork(clock, section, disturbances.partitions, seed)
+    return RoutedNetwork(clock, links.graph, section, seed=seed, disturbances=disturbances)
+
+
+def _graph(section: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.Graph[str]":
+    """The graph; a graph without randomness is built once."""
+    if section.graph == "random-regular":
+        return build(section, hospitals, seed)
+    return _kept_graph(section, tuple(hospitals))
+
+
+@lru_cache(maxsize=_GRAPHS_KEPT)
+def _kept_graph(section: NetworkSection, hospitals: tuple[str, ...]) -> "nx.Graph[str]":
+    return build(section, hospitals, 0)

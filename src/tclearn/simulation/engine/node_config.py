@@ -1,0 +1,40 @@
+"""The configuration of a protocol instance: its hospital, quorum set and timeouts."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import cached_property
+
+from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.crypto.keys.identity import NodeId, natural
+
+WAIT_US_MAX = 1_800_000_000
+"""The cap on a doubling timeout: half an hour."""
+
+
+@dataclass(frozen=True)
+class Me:
+    """A hospital's name, quorum sets and timeouts, as its protocol receives them."""
+
+    name: NodeId
+    """Its name."""
+    trust: Trust
+    """The quorum sets."""
+    wait_us: int
+    """The first timeout, in microseconds: `protocol.round_timeout`."""
+    authority: NodeId | None = None
+    """The hospital that decides for all under the protocol `authority`."""
+    wait_max_us: int = WAIT_US_MAX
+    """The cap on a doubling timeout."""
+
+    @cached_property
+    def hospitals(self) -> tuple[NodeId, ...]:
+        """All hospitals, this one included, in the order in which they lead."""
+        return tuple(sorted(self.trust.nodes, key=natural))
+
+    def convinced(self, by: Iterable[NodeId]) -> bool:
+        """Whether these hospitals contain a quorum of this one, such as more than two thirds."""
+        return self.trust.convinces(self.name, self.trust.members(by))
+
+    def blocked(self, by: Iterable[NodeId]) -> bool:
+        """Whether these hospitals block every quorum; within the fault bound, one is honest."""
+        return self.trust.blocks(self.name, self.trust.members(by))

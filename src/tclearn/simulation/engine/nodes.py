@@ -1,0 +1,33 @@
+"""Builds the consensus nodes that a scenario specifies."""
+
+from typing import cast
+
+from tclearn.config.sections import ProtocolSection
+from tclearn.consensus.messages import Agreement, Node, Restorable
+from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.validity import JudgingNode, Timeouts
+from tclearn.crypto.keys.identity import NodeId
+
+from .node_config import Me
+from .protocols import protocol_kind
+
+
+def me_of(protocol: ProtocolSection, node: NodeId, trust: Trust) -> Me:
+    """The configuration of a hospital's protocol under a scenario."""
+    return Me(node, trust, protocol.round_timeout_us, protocol.authority)
+
+
+def agreement(protocol: ProtocolSection, node: NodeId, trust: Trust) -> Restorable:
+    """The agreement machine that a scenario specifies."""
+    return protocol_kind(protocol.name).make(me_of(protocol, node, trust), protocol.arguments)
+
+
+def judging_node(protocol: ProtocolSection, node: NodeId, trust: Trust) -> JudgingNode:
+    """A hospital's consensus node: verdicts on the candidate, around an agreement."""
+    timeouts = Timeouts(protocol.proposal_timeout_us, protocol.vote_timeout_us)
+    return JudgingNode(node, trust, timeouts, agreement(protocol, node, trust))
+
+
+def unjudged(agreement: Agreement) -> Node:
+    """An agreement as a node without judging: only for a payload that proposes no candidate."""
+    return cast(Node, agreement)

@@ -1,0 +1,276 @@
+"""The interface between a host and its payload.
+
+A host runs one consensus node in simulated time. A *payload* is what is agreed about: models and a
+ledger (`simulation.coalition`), or digests alone (`simulation.consensus_only`). The host asks it; it
+answers with values, and with *effects*: what the host is to do, in order. A payload starts nothing
+by itself and knows no clock, no network and no other host.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from enum import StrEnum, unique
+from typing import Any, Protocol
+
+from tclearn.consensus.messages import Accuse, Input, Validated
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
+
+from .trace import Word
+
+
+@unique
+class Work(StrEnum):
+    """A kind of computation, in the order in which a round needs them."""
+
+    TRAIN = "train"
+    MASK = "mask"
+    ENCRYPT = "encrypt"
+    PROVE = "prove"
+    CHECK = "check-proof"
+    DECRYPT = "decrypt"
+    VALIDATE = "validate"
+    SIGN = "sign"
+    VERIFY = "verify"
+
+
+Cost = Mapping[Work, int]
+"""Simulated microseconds by kind of work; empty for no computation."""
+
+NO_COST: Cost = {}
+
+
+class Message(Protocol):
+    """A message between hosts."""
+
+    @property
+    def slot(self) -> int | None:
+        """Its slot; None if it is handled in any slot."""
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire."""
+
+    @property
+    def waiting(self) -> bool:
+        """Whether its sender waits for the slot's decision, and may have missed it."""
+
+
+@dataclass(frozen=True, slots=True)
+class SyncRequest(WireMessage):
+    """A lagging or recovered host asks for missed decisions. The request is not signed."""
+
+    node: NodeId
+    """The host's hospital."""
+    open_slot: int
+    """The host's open slot."""
+    everything: bool
+    """Whether the receiver sends the decisions too, or only its own statements of the open slot."""
+    size_bytes: int = 128
+    """Bytes on the wire: chain, slot and name."""
+
+    slot = None
+    purpose = Purpose.CATCH_UP
+    discloses = Disclosure.NOTHING
+
+    def checks(self, height: int) -> Checks:
+        """Nothing: it is not signed."""
+        return Checks()
+
+
+@dataclass(frozen=True, slots=True)
+class Opening:
+    """A slot opens."""
+
+    slot: int
+    """Its number."""
+    leader: NodeId
+    """The only node whose proposal counts."""
+    absent: Digest
+    """The value if no candidate arrives."""
+    previous: Digest
+    """A digest that earlier slots decided, equal at all nodes: the seed of SCP's leader election.
+    """
+    excluded: frozenset[NodeId] = frozenset()
+    """Nodes that may not lead in this slot."""
+    effects: Sequence["Effect"] = ()
+    """Carried out once the node has opened the slot."""
+    others: bool = False
+    """Whether the members differ from those of the slot before, which requires a new node."""
+    repeats: bool = False
+    """Whether the host retransmits its statements until the slot is decided."""
+
+
+@dataclass(frozen=True, slots=True)
+class Finished:
+    """All slots are decided, or this host decides none for now."""
+
+    slot: int
+    """The slot after the last one."""
+    helps: bool = False
+    """Whether the node still processes messages of the last slot, to help others decide it."""
+    effects: Sequence["Effect"] = ()
+    """Carried out all the same."""
+
+
+@dataclass(frozen=True, slots=True)
+class Post:
+    """Send a message."""
+
+    receivers: tuple[str, ...]
+    """The receiving instances; passing the same tuple each time is faster."""
+    message: Message
+    cost: Cost = field(default_factory=dict)
+    """The computing time spent before sending."""
+
+
+@dataclass(frozen=True, slots=True)
+class Compute:
+    """Spend computing time after the pending jobs, then call `Payload.due`."""
+
+    cost: Cost
+    key: str
+    """Passed to `Payload.due`."""
+    slot: int | None
+    """The call is dropped once this slot is decided; None for never."""
+
+
+@dataclass(frozen=True, slots=True)
+class Wait:
+    """Wait, then call `Payload.due`."""
+
+    delay_us: int
+    key: str
+    """Passed to `Payload.due`."""
+    slot: int | None
+    """See `Compute`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Synced:
+    """A peer has answered a `SyncRequest`."""
+
+    slot: int
+    """The peer's open slot, or the one after its last."""
+    moved: bool
+    """Whether the payload has adopted decisions from the answer, so that the next slot opens."""
+
+
+@dataclass(frozen=True, slots=True)
+class Passed:
+    """Handle a message that arrived inside another one."""
+
+    message: Message
+
+
+@dataclass(frozen=True, slots=True)
+class Refused:
+    """A message was refused."""
+
+    node: NodeId
+    """Its author."""
+    reason: str
+    """One sentence."""
+
+
+Effect = Input | Post | Compute | Wait | Synced | Passed | Refused
+"""An action of a host for its payload. An input goes to the node."""
+
+Effects = Sequence[Effect]
+
+
+class Payload(Protocol):
+    """The subject of a host's agreement. Each payload has its own message types."""
+
+    verifies: bool
+    """Whether messages take time to verify; if not, the network delivers them directly."""
+    outsiders: frozenset[str]
+    """Instances that receive no messages of a slot, because these are for members only."""
+
+    def start(self) -> None:
+        """Start, or restart after a crash with only the state on the disk."""
+
+    def stop(self) -> None:
+        """Forget everything that is not on the disk."""
+
+    def open(self) -> Opening | Finished:
+        """Open the slot after the last one that was decided."""
+
+    def describe(self, message: Any) -> Mapping[str, Word] | None:
+        """The fields of the trace line for a delivery; None if it is not traced."""
+
+    def effort(self, message: Any) -> Cost:
+        """The time for verifying a message."""
+
+    def handle(self, sender: str, message: Any) -> Effects:
+        """Handle a message of the open slot, or of no slot."""
+
+    def due(self, key: str, slot: int | None) -> Effects:
+        """Continue after a `Compute` or a `Wait`."""
+
+    def record(self, statement: Statement) -> None:
+        """Sign a statement of the node, and write it to the disk before it is sent."""
+
+    def said(self) -> Sequence[Statement]:
+        """The newest statement of each kind that this node signed in the open slot.
+
+        They survive a crash. A proposal is left out while its candidate is missing.
+        """
+
+    @property
+    def signing(self) -> Cost:
+        """The time for one signature."""
+
+    def wrap(
+        self, statement: Statement, supporting: Sequence[tuple[NodeId, Statement]], *, again: bool
+    ) -> Message | None:
+        """The message for a recorded statement; None for a proposal without its candidate."""
+
+    def lie(
+        self, statement: Statement, supporting: Sequence[tuple[NodeId, Statement]], *, again: bool
+    ) -> Message | None:
+        """The message that carries a Byzantine statement instead of the node's."""
+
+    def values(self) -> Sequence[Digest]:
+        """The known values of the open slot, which Byzantine statements may name."""
+
+    def validate(self, candidate: Digest) -> tuple[Cost, Validated] | None:
+        """This hospital's verdict on a candidate; None if it does not have the candidate."""
+
+    def validated(self, answer: Validated) -> Effects:
+        """Continue after the node has received a verdict."""
+
+    def accuse(self, accusation: Accuse) -> None:
+        """Handle two contradictory statements that the node has found."""
+
+    def decided(self, value: Digest) -> Effects | None:
+        """Record the decision of the open slot; None while its certificate is incomplete."""
+
+    def serve(self, request: SyncRequest) -> tuple[Cost, Message | None]:
+        """Answer a lagging peer."""
+
+
+class MemoryPayload:
+    """Defaults for a payload that computes nothing and needs no disk."""
+
+    verifies = False
+    outsiders: frozenset[str] = frozenset()
+    signing: Cost = NO_COST
+
+    def start(self) -> None:
+        """Read nothing: statements and decisions are still in memory."""
+
+    def stop(self) -> None:
+        """Lose nothing."""
+
+    def effort(self, message: Any) -> Cost:
+        """Nothing is signed, so nothing is verified."""
+        return NO_COST
+
+    def validated(self, answer: Validated) -> Effects:
+        """Return no effects."""
+        return ()
+
+    def accuse(self, accusation: Accuse) -> None:
+        """Do nothing: the checker sees both statements too."""

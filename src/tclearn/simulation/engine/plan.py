@@ -1,0 +1,96 @@
+"""The resolved plan of a run: its instances, their faults, and the links.
+
+Runs and trials take a plan. Later steps read no file, and do not consult the scenario's faults
+about honesty, the network or the end of the run.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from tclearn.config.faults import Fault
+from tclearn.config.network import NetworkSection
+from tclearn.config.plugins import Own
+from tclearn.consensus.quorums.sets import QuorumSets
+from tclearn.crypto.keys.identity import NodeId
+
+from ..adversaries.fault_model import (
+    awaited_instances,
+    correct_instances,
+    faulty_hospitals,
+    honest_instances,
+    lying_hospitals,
+    may_lose,
+)
+from .adversary_plugin import adversary_in
+from .instances import InstanceConfig, configs_of
+from .network import Links, links_of
+
+
+@dataclass(frozen=True, slots=True)
+class RunPlan:
+    """The instances, faults and links of a run, for any payload."""
+
+    configs: tuple[InstanceConfig, ...]
+    """Every instance, sorted, with its misbehaviour."""
+    links: Links
+    """The network with its faults."""
+    lying: frozenset[NodeId]
+    """Byzantine hospitals."""
+    faulty: frozenset[NodeId]
+    """Byzantine hospitals, and those that stop for good."""
+    honest: frozenset[str]
+    """Instances that follow the protocol."""
+    correct: frozenset[str]
+    """Honest instances that run to the end."""
+    awaited: frozenset[str]
+    """Correct instances that can decide without the faulty ones; the run ends when they have."""
+    loses_messages: bool
+    """Whether messages can be lost, so that hosts retransmit."""
+    adversary: tuple[Own, tuple[NodeId, ...]] | None
+    """A user's stateful adversary, and the hospitals that the scenario names for it. The sets above
+    do not reflect its corruptions."""
+    settled_us: int
+    """The time of the last scheduled change of a link or a hospital, in simulated microseconds."""
+
+    def repeats(self, *, last: bool) -> bool:
+        """Whether hospitals retransmit their statements until a slot is decided.
+
+        They do if messages can be lost. They also do in the last slot if a Byzantine hospital may
+        send selectively: no message of a later slot then shows a hospital that it lags.
+        """
+        return self.loses_messages or (last and bool(self.lying or self.adversary))
+
+
+def plan_of(
+    hospitals: Sequence[str],
+    instances: Sequence[str],
+    quorum_sets: QuorumSets,
+    network: NetworkSection,
+    faults: Sequence[Fault],
+    seed: int,
+    *,
+    uniform: bool = True,
+) -> RunPlan:
+    """Resolve a run from expanded faults, and read the files that the network names.
+
+    `quorum_sets` are those by which decisions count. For `uniform`, see `links_of`.
+
+    Raises:
+        OwnCodeError: A user's adversary cannot be run.
+    """
+    found = adversary_in(faults)
+    made, said = (None, ()) if found is None else found
+    faults = [fault for fault in faults if fault not in said]
+    correct = correct_instances(faults, instances)
+    return RunPlan(
+        configs=configs_of(faults, instances, seed),
+        links=links_of(network, hospitals, seed, faults, uniform=uniform),
+        lying=lying_hospitals(faults),
+        faulty=faulty_hospitals(faults),
+        honest=honest_instances(faults, instances),
+        correct=correct,
+        awaited=awaited_instances(correct, quorum_sets),
+        loses_messages=may_lose(network, faults),
+        adversary=None if made is None else (made, tuple(each.hospital for each in said)),
+        settled_us=max([network.gst_us or 0, *(fault.settled_us for fault in faults)]),
+    )

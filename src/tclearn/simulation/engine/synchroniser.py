@@ -1,0 +1,165 @@
+"""State sync: a host detects that it lags, asks its peers, and answers their requests."""
+
+from collections import Counter
+from dataclasses import replace
+from typing import Final
+
+from tclearn.config.faults import hospital_of
+from tclearn.crypto.keys.identity import NodeId
+
+from .broadcaster import Broadcaster
+from .context import RunContext
+from .payload import Message, Payload, SyncRequest
+from .processor import Processor
+from .timers import Timers
+
+WAITING_MAX: Final = 10_000
+"""The limit on buffered messages per sender."""
+
+
+class Inbox:
+    """Messages of later slots, kept unverified until the members of their slot are known.
+
+    Each sender has its own limit, so that none can crowd out another.
+    """
+
+    __slots__ = ("_counts", "_waiting", "latest")
+
+    def __init__(self) -> None:
+        self.latest = 0
+        """The highest slot in any message: peers may have decided all slots before it."""
+        self._waiting: dict[int, list[tuple[str, Message]]] = {}
+        self._counts: Counter[str] = Counter()
+
+    def keep(self, slot: int, sender: str, message: Message) -> bool:
+        """Keep a message of a later slot; False if there is no room."""
+        self.latest = max(self.latest, slot)
+        if self._counts[sender] >= WAITING_MAX:
+            return False
+        self._waiting.setdefault(slot, []).append((sender, message))
+        self._counts[sender] += 1
+        return True
+
+    def take(self, slot: int) -> list[tuple[str, Message]]:
+        """Remove and return the messages of a slot in order of arrival, and drop older ones."""
+        if not self._waiting:
+            return []
+        taken = self._waiting.pop(slot, [])
+        for older in [each for each in self._waiting if each < slot]:
+            del self._waiting[older]
+        self._counts = Counter(sender for kept in self._waiting.values() for sender, _ in kept)
+        return taken
+
+    def clear(self) -> None:
+        """Drop everything, as a crash does."""
+        self._waiting.clear()
+        self._counts.clear()
+        self.latest = 0
+
+
+BEHIND: Final = "host/behind"
+"""The timer after which a lagging host asks for missed decisions."""
+REPEAT: Final = "host/repeat"
+"""The timer for retransmissions."""
+
+
+class Synchroniser:
+    """Requests the decisions that its host missed, and answers the requests of peers."""
+
+    def __init__(
+        self,
+        node: NodeId,
+        payload: Payload,
+        inbox: Inbox,
+        timers: Timers,
+        processor: Processor,
+        broadcaster: Broadcaster,
+        context: RunContext,
+    ) -> None:
+        self.unanswered = False
+        """Whether no peer has answered since a crash."""
+        self._node = node
+        self._payload = payload
+        self._inbox = inbox
+        self._timers = timers
+        self._processor = processor
+        self._broadcaster = broadcaster
+        self._patience_us = self._pause_us = context.patience_us
+        self._loses_messages = context.loses_messages
+        self._asked = 0
+
+    def forget(self) -> None:
+        """Send the next request for decisions to the first peer."""
+        self._asked = 0
+
+    def ask_later(self, slot: int) -> None:
+        """Schedule a request, which is dropped if the slot is decided first."""
+        if not self._timers.runs(BEHIND):
+            self._timers.set(BEHIND, slot, self._patience_us)
+
+    def ask_if_behind(self, slot: int, *, decided: bool) -> None:
+        """Send a request and schedule the next, if peers are ahead or none has answered."""
+        if self._inbox.latest > slot or self.unanswered or decided:
+            self.ask(slot)
+            self.ask_later(slot)
+
+    def repeat_from_now(self, slot: int) -> None:
+        """Start the retransmissions of a slot that opens."""
+        self._pause_us = self._patience_us
+        self._timers.set(REPEAT, slot, self._pause_us)
+
+    def repeat(self, slot: int) -> None:
+        """Retransmit the newest statements, or else ask; back off unless links lose messages."""
+        said = self._payload.said()
+        for statement in said:
+            self._broadcaster.repeat(statement)
+        if not said:
+            self.ask(slot)
+        self._pause_us *= 1 if self._loses_messages else 2
+        self._timers.set(REPEAT, slot, self._pause_us)
+
+    def ask(self, slot: int) -> None:
+        """Ask all peers for their statements, and one peer, in rotation, for its decisions."""
+        peers = self._broadcaster.peers
+        chosen = self._asked % max(len(peers), 1)
+        for some in (peers[:chosen], peers[chosen : chosen + 1], peers[chosen + 1 :]):
+            if some:
+                everything = some[0] == peers[chosen]
+                self._broadcaster.post(some, SyncRequest(self._node, slot, everything))
+        self._asked += 1
+
+    def take(self, sender: str, message: Message, own_slot: int, *, is_open: bool) -> bool:
+        """Handle a request, or a message of another slot; return False if the buffer is full."""
+        if isinstance(message, SyncRequest):
+            self.serve(sender, message, own_slot)
+            self.compare(own_slot, message.open_slot, is_open=is_open)
+        elif message.slot is not None and message.slot < own_slot:
+            if message.waiting:
+                self.send_decision(sender, message.slot, own_slot)
+        elif message.slot is not None and is_open:
+            kept = self._inbox.keep(message.slot, sender, message)
+            self.ask_later(own_slot)
+            return kept
+        return True
+
+    def compare(self, own_slot: int, heard: int, *, is_open: bool) -> bool:
+        """Note a peer's slot. If peers are ahead, schedule a request and return True."""
+        self._inbox.latest = max(self._inbox.latest, heard)
+        if not is_open or self._inbox.latest <= own_slot:
+            return False
+        self.ask_later(own_slot)
+        return True
+
+    def send_decision(self, sender: str, slot: int, own_slot: int) -> None:
+        """Send the decision of a slot to a sender that still waits for it."""
+        if sender:  # else it came inside another host's answer
+            request = SyncRequest(NodeId(hospital_of(sender)), slot, everything=True)
+            self.serve(sender, request, own_slot)
+
+    def serve(self, asker: str, request: SyncRequest, own_slot: int) -> None:
+        """Answer a request, unless this host is silent in its open slot."""
+        if request.node != hospital_of(asker):  # the channel authenticates the asker
+            request = replace(request, node=NodeId(hospital_of(asker)))
+        cost, answer = self._payload.serve(request)
+        if answer is not None and not self._broadcaster.mute(own_slot):
+            self._processor.after(cost, self._broadcaster.post, (asker,), answer)

@@ -1,0 +1,96 @@
+"""The files around an audit: an earlier report to resume from, evidence, anchors."""
+
+import json
+from collections.abc import Mapping
+from pathlib import Path
+
+from tclearn.crypto.digest import DIGEST_SIZE, Digest
+from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, Resume, audit_run
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.evidence.files import encode_evidence
+from tclearn.ledger.storage.durability import read_regular, replace_file
+from tclearn.ledger.transparency.anchor import (
+    ANCHOR_SIZE_MAX,
+    Anchor,
+    AnchorError,
+    format_anchor,
+    parse_anchor,
+)
+from tclearn.osutil.files import cannot_write, check_new, read_input, write_new
+
+from .anchoring import anchor_of
+
+
+def resume_points(path: Path) -> Mapping[str, Resume]:
+    """Where an earlier audit ended, from its JSON report.
+
+    Raises:
+        StoreError: When it is no report, or of an audit that found something.
+    """
+    try:
+        report = json.loads(read_input(path))
+        if report["verdict"] == Judgement.INVALID.value or report["level"] < Level.L2:
+            raise StoreError(f"{path}: expected a report of level L2 or above, without findings")
+        return {
+            each["node"]: Resume(each["size"], _digest(each["root"]), str(path))
+            for each in report["replicas"]
+        }
+    except (ValueError, KeyError, TypeError, RecursionError):
+        raise StoreError(f"{path} is not the JSON report of an audit") from None
+
+
+def _digest(text: str) -> Digest:
+    digest = bytes.fromhex(text)
+    if len(digest) != DIGEST_SIZE:
+        raise ValueError(text)
+    return Digest(digest)
+
+
+def write_evidence(report: AuditReport, folder: Path) -> list[str]:
+    """Write evidence files; an audit writes into the run only on request."""
+    found = {folder / f"{name}.cbor": each for name, each in sorted(report.evidence.items())}
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        for path, each in found.items():
+            replace_file(path, encode_evidence(each))
+    except OSError as error:
+        raise StoreError(f"cannot write evidence in {folder}: {error.strerror}") from None
+    return [str(path) for path in found]
+
+
+def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
+    """Audit a run and write its anchor. With `renew`, an earlier anchor of the run is replaced.
+
+    Raises:
+        StoreError: The run is invalid, or the file is inside the run or cannot be written.
+    """
+    if path.resolve().is_relative_to(run.resolve()):
+        raise StoreError(f"{path} is inside the run: keep an anchor elsewhere, with --out")
+    earlier = _earlier(path) if renew else None
+    if earlier is None:
+        check_new(path)
+    report = audit_run(run, AuditOptions(anchor=earlier, anchor_source=str(path)))
+    if report.judgement is Judgement.INVALID:
+        other = "" if earlier is None else f"; if {path} is of another run, give another --out"
+        raise StoreError(f"{run} is invalid and cannot be anchored: {report.findings[0]}{other}")
+    anchor = anchor_of(run)
+    if earlier is None:
+        write_new({path: format_anchor(anchor)})
+    else:
+        _write_over(path, format_anchor(anchor))
+    return anchor
+
+
+def _earlier(path: Path) -> Anchor | None:
+    """The anchor next to the run, which a newer one of the same run replaces."""
+    try:
+        return parse_anchor(read_regular(path, ANCHOR_SIZE_MAX))
+    except (OSError, AnchorError):
+        return None
+
+
+def _write_over(path: Path, content: bytes) -> None:
+    try:
+        replace_file(path, content)
+    except OSError as error:
+        raise cannot_write(path, error) from None

@@ -1,0 +1,194 @@
+"""Stores a data frame as the data of a run, and derives declarations from its column types.
+
+Unlike a file, a frame identifies its categories and missing values. Text columns are inspected,
+because they may hold numbers or dates.
+"""
+
+import json
+import re
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+import pandas as pd
+from pandas.api.types import is_bool_dtype, is_numeric_dtype
+from ruamel.yaml import YAML
+
+from tclearn.config.checks import known_as
+from tclearn.config.data import fractions_of
+from tclearn.config.data_check import DataCheck, check_of_table
+from tclearn.config.data_section import DataSection
+from tclearn.config.errors import ScenarioError
+from tclearn.fl.data.spec import TableSpec
+from tclearn.fl.readers.dates import looks_like_date
+from tclearn.fl.readers.header import name_in
+from tclearn.fl.readers.measurements import are_measurements
+from tclearn.fl.readers.missing_values import is_usual
+from tclearn.fl.text import formed, spreadsheet_cell
+from tclearn.ledger.errors import StoreError
+
+_PADDED_CODE: Final = re.compile(r"0\d+")
+"""A code such as a postcode; measurements have no leading zeros."""
+
+
+def written(frame: pd.DataFrame, file: Path, roles: Mapping[str, str | None]) -> tuple[str, ...]:
+    """Write a data frame, and return the settings by which a scenario learns from it.
+
+    Args:
+        frame: One row per visit or patient.
+        file: Where to write it; a run does not keep its data, and a replay looks for them there.
+        roles: The columns `label`, `site` and `patient` of `data`, as far as there are such.
+
+    Raises:
+        ScenarioError: There is no such column, or one holds dates.
+        StoreError: The file cannot be written.
+    """
+    frame = with_names(frame, roles)
+    flags = {name: "Int8" for name in frame.columns if is_bool_dtype(frame[name])}
+    try:
+        file.parent.mkdir(parents=True, exist_ok=True)
+        _for_spreadsheets(frame.astype(flags)).to_csv(file, index=False)
+    except OSError as error:
+        raise StoreError(f"cannot write {file}: {error.strerror}") from None
+    features = [name for name in frame.columns if name not in map(_name, roles.values())]
+    texts = {name: _distinct(frame[name]) for name in features if _is_text(frame[name])}
+    numbers = {name: words for name, words in texts.items() if _are_numbers(name, words)}
+    gaps = {name: sorted(filter(is_usual, words)) for name, words in numbers.items()}
+    where = {name: words for name, words in gaps.items() if words}
+    words = [name for name in features if not is_numeric_dtype(frame[name]) and name not in numbers]
+    section = {
+        "source": str(file.resolve()),
+        **{role: name for role, name in roles.items() if name is not None},
+        "missing": {
+            "values": [""] if frame.isna().any(axis=None) else [],
+            **({"where": where} if where else {}),
+        },
+        "columns": {"categories": words},
+        **({} if roles.get("site") is None else {"partition": "by-site"}),
+    }
+    hospitals = () if roles.get("site") is None else ("hospitals=by-site",)
+    return (f"data={json.dumps(section, ensure_ascii=False)}", *hospitals)
+
+
+def check_of_frame(frame: pd.DataFrame, roles: Mapping[str, str]) -> DataCheck:
+    """Describe a data frame, and say how to learn from it.
+
+    Raises:
+        DataError: It cannot be read.
+        ScenarioError: There is no such column.
+    """
+    import pyarrow as arrow
+
+    from tclearn.fl.readers.parquet import typed_table
+
+    original, frame = frame, with_names(frame, roles).reset_index(drop=True)
+    typed = pd.DataFrame({name: _for_arrow(frame[name]) for name in frame.columns})
+    table = typed_table(Path("frame"), arrow.Table.from_pandas(typed))
+    known = {role: _name(name) for role, name in roles.items()}
+    given = TableSpec(known.get("label", ""), site=known.get("site"), patient=known.get("patient"))
+    found, spec = check_of_table(table, "frame", given, fractions_of(DataSection()), "")
+    call = _call(original, spec, found.first_scenario) if found.first_scenario else ""
+    return replace(found, first_scenario=call, first_step="To learn from it:")
+
+
+def _call(frame: pd.DataFrame, spec: TableSpec, scenario: str) -> str:
+    """Return the Python call that learns from a frame as a proposed scenario would."""
+    dropped = [name for name in frame.columns if _name(name) in spec.drop]
+    data = f"frame.drop(columns={dropped})" if dropped else "frame"
+    tree = YAML(typ="safe").load(scenario)
+    said = {"hospitals": tree["hospitals"]} if tree["hospitals"] != "by-site" else {}
+    if said and spec.site:
+        said["data.partition"] = "iid"
+    if spec.positive:
+        said["data.label"] = tree["data"]["label"]
+    if spec.drop_rows or any(spec.missing):
+        said["data.missing"] = tree["data"]["missing"]
+    rules = {"data.columns.limits": spec.limits, "data.columns.units": spec.units}
+    said |= {key: value for key, value in rules.items() if value}
+    settings = [f"{key}={json.dumps(value, ensure_ascii=False)}" for key, value in said.items()]
+    named = {"label": spec.label, "site": spec.site, "patient": spec.patient, "settings": settings}
+    arguments = "".join(f", {key}={value!r}" for key, value in named.items() if value)
+    return f'tclearn.run("fedavg", "runs/mine", data={data}{arguments})'
+
+
+def _for_arrow(column: "pd.Series[Any]") -> "pd.Series[Any]":
+    """Turn Python objects and intervals into the text that `written` stores."""
+    if isinstance(column.dtype, pd.SparseDtype):
+        column = column.astype(column.dtype.subtype)
+    if isinstance(column.dtype, pd.CategoricalDtype):
+        return column.astype("string").astype("category")
+    return column if column.dtype.kind in "biufmM" else column.astype("string")
+
+
+def _for_spreadsheets(frame: pd.DataFrame) -> pd.DataFrame:
+    """Escape the names and cells that a spreadsheet would evaluate."""
+    return pd.DataFrame(
+        {
+            spreadsheet_cell(name): cells
+            if is_numeric_dtype(cells)
+            else cells.map(spreadsheet_cell)
+            for name, cells in frame.reset_index(drop=True).items()
+        }
+    )
+
+
+def _name(column: object) -> str:
+    return "" if column is None else name_in(str(column))
+
+
+def with_names(frame: pd.DataFrame, roles: Mapping[str, str | None]) -> pd.DataFrame:
+    """Return a frame whose columns have one name each, as text; a role may be that of its index.
+
+    Raises:
+        ScenarioError: A name occurs twice, or there is no column for a role.
+    """
+    given: object = frame  # callers in notebooks are not type-checked
+    if not isinstance(given, pd.DataFrame):
+        raise ScenarioError(f"expected a pandas DataFrame, found {type(given).__name__}")
+    wanted = [name for name in roles.values() if name is not None and name not in frame.columns]
+    frame = frame.reset_index([name for name in frame.index.names if name in wanted])
+    frame = frame.set_axis(list(map(_name, frame.columns)), axis="columns")
+    for twice in frame.columns[frame.columns.duplicated()]:
+        raise ScenarioError(f"the frame has two columns '{twice}'; rename one")
+    for role, name in roles.items():
+        if name is not None and _name(name) not in frame.columns:
+            raise ScenarioError(
+                f"the frame has no column '{name}' ({role}); {known_as(name, list(frame.columns))}"
+            )
+    return frame
+
+
+def _is_text(column: "pd.Series[Any]") -> bool:
+    """Whether a column holds text that is not declared as categories.
+
+    Raises:
+        ScenarioError: It holds dates or spans of time.
+    """
+    if isinstance(column.dtype, pd.CategoricalDtype) or is_numeric_dtype(column):
+        return False
+    if column.dtype.kind in "mM" or isinstance(column.dtype, pd.PeriodDtype):
+        raise _of_dates(str(column.name))
+    return True
+
+
+def _distinct(column: "pd.Series[Any]") -> list[str]:
+    return [formed(str(value)) for value in column.dropna().unique()]
+
+
+def _are_numbers(name: str, words: list[str]) -> bool:
+    """Whether a text column holds measurements; the reader converts them or names the odd cell.
+
+    Raises:
+        ScenarioError: It holds dates.
+    """
+    known = [word for word in words if not is_usual(word)]
+    if 2 * sum(map(looks_like_date, known)) > len(known):
+        raise _of_dates(name)
+    return are_measurements(known) and not any(map(_PADDED_CODE.fullmatch, known))
+
+
+def _of_dates(name: str) -> ScenarioError:
+    return ScenarioError(
+        f"the column '{name}' holds dates; leave it out, or turn it into numbers, such as days"
+    )

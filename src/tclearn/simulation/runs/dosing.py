@@ -1,0 +1,56 @@
+"""The baselines of a run that learns a dosing policy."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from tclearn.formatting.humanize import percent
+
+if TYPE_CHECKING:
+    from tclearn.fl.data import Cohort
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DosingYardsticks:
+    """Mean returns on T, in millionths. A group is the patients with the same best fixed dose."""
+
+    usual: int
+    """With 2 Gy in every week."""
+    best: int
+    """With the best possible schedule for each patient."""
+    worst_group: str
+    """The group with the lowest return under the learned policy."""
+    worst_learned: int
+    """Its return under that policy."""
+    worst_usual: int
+    """Its return with 2 Gy in every week."""
+    worst_best: int
+    """Its best possible return."""
+
+
+def dosing_yardsticks(cohort: "Cohort", learned: Mapping[str, int]) -> DosingYardsticks:
+    """Measure the yardsticks, given the return of each group under the learned policy."""
+    from tclearn.fl.planning.baselines import best_returns, usual_returns
+
+    patients, group = cohort.test_set, min(learned, key=learned.__getitem__)
+    usual, best = (1e6 * each(patients.features) for each in (usual_returns, best_returns))
+    rows = patients.labels == cohort.class_names.index(group)
+    return DosingYardsticks(
+        usual=int(usual.mean()),
+        best=int(best.mean()),
+        worst_group=group,
+        worst_learned=learned[group],
+        worst_usual=int(usual[rows].mean()),
+        worst_best=int(best[rows].mean()),
+    )
+
+
+def dosing_rows(found: DosingYardsticks) -> Iterator[tuple[str, str]]:
+    """The lines of a run's summary, each under its name."""
+    yield "yardsticks", _compared(found.usual, found.best)
+    learned = f"group {found.worst_group}: {percent(found.worst_learned)}"
+    yield "worst off", f"{learned} ({_compared(found.worst_usual, found.worst_best)})"
+
+
+def _compared(usual: int, best: int) -> str:
+    return f"always 2 Gy {percent(usual)}, best possible schedule {percent(best)}"

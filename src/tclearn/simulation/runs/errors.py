@@ -1,0 +1,10 @@
+"""User errors with the files of runs and studies."""
+
+from tclearn.config.errors import ScenarioError
+
+
+class ReportError(ScenarioError):
+    """A run or a study cannot be read, compared, replayed or reported.
+
+    One sentence: what, where, what to do.
+    """

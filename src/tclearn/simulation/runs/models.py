@@ -1,0 +1,98 @@
+"""The models that a run's ledger records, and the trained one as a module of torch."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from tclearn.config.data import divided, fitted_by
+from tclearn.config.models import LogisticModel, MlpModel
+from tclearn.config.rng import stream_seed
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PublicKey
+from tclearn.ledger.audit.reference import undisputed_replica
+from tclearn.ledger.audit.target import BLOBS_FOLDER
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.blobs import BlobStore
+
+from .errors import ReportError
+from .recorded import with_data
+from .walk import Broken, walk
+
+if TYPE_CHECKING:
+    from tclearn.fl.pipeline import Prepared
+
+
+@dataclass(frozen=True, slots=True)
+class RecordedModel:
+    """The model that a run's ledger records, and the chain that says so."""
+
+    file: bytes
+    """The weights."""
+    height: int
+    """Where it was accepted; 0 for the first model."""
+    chain: ChainState
+    """The chain at that height."""
+
+    @property
+    def keys(self) -> Mapping[NodeId, PublicKey]:
+        """The voting keys of the members."""
+        return voting_keys(self.chain)
+
+
+def voting_keys(chain: ChainState) -> Mapping[NodeId, PublicKey]:
+    """Return the voting keys of the members that a genesis names."""
+    return {each.node: each.voting_key for each in chain.genesis.members}
+
+
+def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
+    """Return the model that was last accepted, up to a height if one is given.
+
+    Raises:
+        BlobError: The file of the model is missing or damaged.
+        ReportError: The ledger does not reach the height, or is broken.
+        StoreError: There is no ledger.
+    """
+    replica = undisputed_replica(run)
+    found: ChainState | None = None
+    accepted = 0
+    for step in walk(replica):
+        if isinstance(step, Broken):
+            raise ReportError(f"{replica}: {step.violation}; see tclearn audit {run}")
+        if height is not None and step.after.height > height:
+            break
+        if found is not None and step.after.model != found.model:
+            accepted = step.after.height
+        found = step.after
+    if found is None or (height is not None and found.height < height):
+        reached = "is empty" if found is None else f"ends at height {found.height}"
+        raise ReportError(f"{replica} {reached}; give a height that it has")
+    return RecordedModel(BlobStore(run / BLOBS_FOLDER).get(found.model.file), accepted, found)
+
+
+def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "Prepared":
+    """Return the model that was last accepted, with the preparation of its features.
+
+    Raises:
+        DataError: The data cannot be read.
+        MisfitError: The model is code that the user has not allowed.
+        ReportError: The data of the run are not here, or the ledger does not reach the height.
+    """
+    from tclearn.fl.model import as_module, from_bytes, spec_of
+    from tclearn.fl.pipeline import Prepared
+
+    from ..coalition.learning.architecture import architecture
+
+    there = with_data(scenario, run, None)
+    if there is None:
+        files = ", ".join(str(file) for file in scenario.data.files.values())
+        raise ReportError(
+            f"{run}: the data define the model's inputs, and they were not found: {files}"
+        )
+    file, seed = recorded_model(run, height).file, stream_seed(scenario.seed, "cohort")
+    if isinstance(scenario.model, LogisticModel | MlpModel):
+        spec = spec_of(file)
+    else:
+        spec = architecture(scenario.model, divided(there, seed))
+    return Prepared(fitted_by(there, seed), as_module(spec, from_bytes(spec, file))).eval()

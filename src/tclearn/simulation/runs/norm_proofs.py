@@ -1,0 +1,79 @@
+"""The results of norm proofs, from a run and its ledger.
+
+A proof bounds the length of an update and says nothing of its direction: poisoned updates are
+proven, too. Output therefore names the bound and never says "proven" alone.
+"""
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from tclearn.crypto.keys.identity import natural
+from tclearn.formatting.humanize import plural
+
+if TYPE_CHECKING:
+    from tclearn.ledger.format.norm import NormRule
+
+    from ..coalition.outcome import Outcome
+
+_CLIP = re.compile(r"/clip=(0x1\.[0-9a-f]{13}p[+-][0-9]{1,3})/")
+"""The bound in `fl.quantize.Quantizer.name`; that module loads torch, which an audit avoids."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NormProofs:
+    """The norm proofs of a run, counted."""
+
+    norm_bound: float
+    """The largest Euclidean norm of an update."""
+    updates: int
+    """Updates submitted."""
+    proven: int
+    """Those in a recorded candidate, whose proof was verified."""
+    poisoned: int
+    """Poisoned updates among the proven ones."""
+    honest: int
+    """Honest updates submitted."""
+    honest_clipped: int
+    """Those that exceeded the bound and were scaled down to it."""
+    verified_by: tuple[str, ...]
+    """Hospitals that judged such a candidate; a hospital verifies the proofs before it judges."""
+
+
+def count_proofs(outcome: "Outcome", norm_bound: float) -> NormProofs:
+    """Count the proofs of a run whose updates are bounded."""
+    proven = [row for row in outcome.updates if row.fate != "left-out"]
+    honest = [row for row in outcome.updates if not row.origin.poisoned]
+    slots = {row.slot for row in proven}
+    judges = {row.instance.partition("/")[0] for row in outcome.verdicts if row.slot in slots}
+    return NormProofs(
+        norm_bound=norm_bound,
+        updates=len(outcome.updates),
+        proven=len(proven),
+        poisoned=sum(row.origin.poisoned for row in proven),
+        honest=len(honest),
+        honest_clipped=sum(row.origin.over_bound for row in honest),
+        verified_by=tuple(sorted(judges, key=natural)),
+    )
+
+
+def proven_words(norm_bound: float) -> str:
+    """The guarantee of a valid proof."""
+    return f"norm at most {norm_bound:g}, proven"
+
+
+def rule_words(rule: "NormRule") -> str:
+    """The same from the rule of a genesis; in integer units if its quantiser is unknown."""
+    clip = _CLIP.search(rule.quantiser)
+    return proven_words(float.fromhex(clip[1])) if clip else f"integer {proven_words(rule.bound)}"
+
+
+def proof_rows(proofs: NormProofs) -> Iterator[tuple[str, str]]:
+    """The lines of a run's summary, each under its name."""
+    poisoned = f" ({proofs.poisoned} poisoned)" if proofs.poisoned else ""
+    counted = f"{proofs.proven} of {plural(proofs.updates, 'update')}{poisoned}"
+    verifiers = plural(len(proofs.verified_by), "hospital")
+    yield "proofs", f"{proven_words(proofs.norm_bound)} for {counted}, verified by {verifiers}"
+    honest = plural(proofs.honest, "honest update")
+    yield "clipped", f"{proofs.honest_clipped} of {honest} exceeded the bound"

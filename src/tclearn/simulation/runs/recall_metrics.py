@@ -1,0 +1,110 @@
+"""The results of a run's recalls and read-only periods; `drill_measures` measures them."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from tclearn.formatting.humanize import duration, percent, plural
+
+_SHOWN_MAX: Final = 3
+"""Recalls that a summary describes; the others are counted."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DrilledRecall:
+    """An accepted recall, measured by an observer who has T and knows the faults."""
+
+    height: int
+    """The height of its record."""
+    author: str
+    """The hospital that requested it."""
+    ground: str
+    """A `RecallGround`."""
+    reason: str
+    """The finding in words."""
+    checkable: bool
+    """Whether every member can repeat the measurement."""
+    back_to: int
+    """The height of the restored model."""
+    withdrawn: int
+    """The number of models withdrawn."""
+    rounds_lost: int
+    """The rounds from the first of them on."""
+    detect_us: int
+    """From the proposal of the first bad model to the first alarm."""
+    contain_us: int
+    """From that alarm until the first hospital recorded the recall."""
+    poisoned_withdrawn: int
+    """Withdrawn models with a poisoned update."""
+    poisoned_kept: int
+    """Models with a poisoned update among the restored one and its ancestors."""
+    test_score: tuple[int, int] | None
+    """The score on T before and after, in millionths."""
+    trigger_success: tuple[int, int] | None
+    """The success of the attacker's trigger on T before and after, in millionths."""
+
+
+@dataclass(frozen=True, slots=True)
+class Drill:
+    """The recalls of a run."""
+
+    recalls: tuple[DrilledRecall, ...]
+    """The accepted ones."""
+    rejected: int
+    """The number of rejected requests."""
+    undecided: tuple[str, ...]
+    """Hospitals whose last alarm never came to a vote."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadOnlyPeriod:
+    """A time in which a hospital reached no quorum."""
+
+    hospital: str
+    """Its name."""
+    serves: int
+    """The height of the model that it named for use."""
+    since_us: int
+    """When it noticed."""
+    until_us: int | None = None
+    """When it reached a quorum again or was restarted; None if neither happened."""
+
+
+def drill_rows(drill: Drill) -> Iterator[tuple[str, str]]:
+    """The lines of a run's summary, each under its name."""
+    counts = [f"{len(drill.recalls)} accepted, {drill.rejected} rejected"]
+    if drill.undecided:
+        counts.append(f"no vote on the alarm of {', '.join(drill.undecided)}")
+    if len(drill.recalls) > _SHOWN_MAX:
+        counts.append("all are listed by tclearn ledger recalls")
+    yield "recalls", "; ".join(counts)
+    for each in drill.recalls[:_SHOWN_MAX]:
+        yield from _recall_rows(each)
+
+
+def _recall_rows(recall: DrilledRecall) -> Iterator[tuple[str, str]]:
+    evidence = "checkable on G" if recall.checkable else "not checkable"
+    yield "recall", f"at height {recall.height}, by {recall.author}: {recall.reason} ({evidence})"
+    times = duration(recall.detect_us), duration(recall.contain_us)
+    yield "its delay", f"{times[0]} to detect, {times[1]} more to recall"
+    lost = f"{plural(recall.rounds_lost, 'round')}, back to height {recall.back_to}"
+    poisoned = f"{recall.poisoned_withdrawn} withdrawn, {recall.poisoned_kept} kept"
+    yield "its cost", f"{lost}; poisoned models: {poisoned}"
+    pairs = {"score": recall.test_score, "trigger success": recall.trigger_success}
+    changes = [f"{name} {' -> '.join(map(percent, pair))}" for name, pair in pairs.items() if pair]
+    if changes:
+        yield "its effect", f"on T: {', '.join(changes)}"
+
+
+def read_only_words(periods: Sequence[ReadOnlyPeriod]) -> str:
+    """How many hospitals were read-only, for how long, and whether they returned."""
+    if not periods:
+        return "never"
+    hospitals = plural(len({each.hospital for each in periods}), "hospital")
+    parts = [f"{hospitals}, first at {duration(periods[0].since_us)}"]
+    lengths = [each.until_us - each.since_us for each in periods if each.until_us is not None]
+    if lengths:
+        parts.append(f"returned after at most {duration(max(lengths))}")
+    if len(lengths) < len(periods):
+        parts.append(f"{len(periods) - len(lengths)} did not return")
+    return "; ".join(parts)

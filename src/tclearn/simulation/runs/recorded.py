@@ -1,0 +1,186 @@
+"""The scenario as stored in a run's directory, so that the run can be moved and shared.
+
+Referenced files (graphs, delays, costs) are copied to `inputs/`. Data are not, because they may be
+patients' records. They are identified by a relative path and their SHA-256, and no other file is
+accepted.
+"""
+
+import json
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+
+from tclearn.config.document import at, read_file
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import (
+    FILE_SIZE_MAX,
+    document_of,
+    files_of,
+    is_data,
+    resolved,
+    site_of,
+    validated,
+)
+from tclearn.config.plugin_refs import file_part
+from tclearn.config.plugins import content
+from tclearn.config.scenario import Scenario
+from tclearn.config.yaml_loader import as_yaml, dotted
+from tclearn.ledger.errors import BlobError
+from tclearn.ledger.storage.blobs import file_digest
+from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
+
+from ..engine.directory import INPUTS_FOLDER, SCENARIO_FILE
+
+
+def packed(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, bytes]]:
+    """Return a scenario as it is stored in a run's directory, and the files that go with it.
+
+    Raises:
+        BlobError: The data cannot be read.
+        ScenarioError: Another file cannot be read.
+    """
+    tree = resolved(scenario)
+    files: dict[str, bytes] = {}
+    for path, file in files_of(scenario):
+        section = at(tree, path[:-1])
+        if is_data(path):
+            site, found = site_of(path), file_digest(file).hex()
+            section[path[-1]] = _from(run, file)
+            digests = tree["data"].setdefault("sha256", {}) if site else tree["data"]
+            digests[site or "sha256"] = found
+        else:
+            copy = content(file, FILE_SIZE_MAX)
+            name, (_, meant) = _free_name(file.name, copy, files), file_part(section[path[-1]])
+            files[name] = copy
+            section[path[-1]] = f"{INPUTS_FOLDER}/{name}{meant}"
+    for index, each in enumerate(scenario.withdraw):
+        if each.fraction_ppm is None:
+            place = f"{HOSPITALS_FOLDER}/{each.hospital}/{_list_name(index)}"
+            tree["withdraw"][index]["patients"] = place
+    return as_yaml(tree), files
+
+
+def private_lists(scenario: Scenario) -> Iterator[tuple[str, str, bytes]]:
+    """Yield hospital, file name and content of each list of patients that `packed` refers to."""
+    from tclearn.config.consent import listed_ids  # loads numpy
+
+    for index, each in enumerate(scenario.withdraw):
+        if each.fraction_ppm is None:
+            lines = (f"{patient}\n" for _, patient in listed_ids(each, scenario.data.patient))
+            yield str(each.hospital), _list_name(index), "".join(lines).encode()
+
+
+def _list_name(index: int) -> str:
+    return f"withdraw-{index + 1}.txt"
+
+
+def unpacked(run: Path) -> Scenario:
+    """Read the scenario of a run; no file outside its directory is looked at.
+
+    Raises:
+        ScenarioError: It is missing or faulty, names other files outside than its data, or does
+            not say their SHA-256.
+    """
+    name = str(run / SCENARIO_FILE)
+    text = read_file(run / SCENARIO_FILE, name)
+    document = document_of(text, name, run)
+    scenario = validated(document)
+    inputs = (run / INPUTS_FOLDER).resolve()
+    # A run spells out every default, and format 1 had no test set.
+    is_format_1 = "test_fraction_ppm" not in scenario.data.model_fields_set
+    if is_format_1:
+        scenario = validated(document_of(text, name, run, _format_1_settings(scenario, inputs)))
+    for path, file in files_of(scenario):
+        where = f"{document.place(path)}: {dotted(path)}"
+        if is_data(path) and not is_format_1:
+            if site_of(path) not in scenario.data.digests:
+                raise ScenarioError(f"{where}: expected the SHA-256 of the file, found none")
+        elif not file.resolve().is_relative_to(inputs):
+            raise ScenarioError(f"{where}: expected a file in {INPUTS_FOLDER}/, found '{file}'")
+    private = (run / HOSPITALS_FOLDER).resolve()
+    for file in filter(None, (each.file for each in scenario.withdraw)):
+        if not file.resolve().is_relative_to(private):
+            raise ScenarioError(f"{name}: expected a file in {HOSPITALS_FOLDER}/, found '{file}'")
+    return scenario
+
+
+def _format_1_settings(scenario: Scenario, inputs: Path) -> list[str]:
+    """Settings that give the scenario of a run of ledger format 1 the meaning that it had.
+
+    Such a run held out no test set, and named its files by absolute paths without digests. These
+    paths are not followed: a command that needs one of the files looks for a copy in `inputs/`.
+    """
+    moved = {dotted(path): str(inputs / file.name) for path, file in files_of(scenario)}
+    settings = [f"{key}={json.dumps(file, ensure_ascii=False)}" for key, file in moved.items()]
+    return ["data.test_fraction=0 %", *settings]
+
+
+def with_data(scenario: Scenario, run: Path, given: Path | None) -> Scenario | None:
+    """Find a run's data by digest, also at `given`, next to the run, or in the working folder.
+
+    Returns:
+        The scenario with the place of the file, or None if it was not found.
+
+    Raises:
+        ScenarioError: The user gave another file.
+    """
+    data = scenario.data
+    if not data.digests:
+        if given is not None:
+            raise ScenarioError(f"--data: the run trained on {data.source}, not on a file")
+        return scenario
+    found = {}
+    for site, wanted in data.digests.items():
+        there = _found(data.files[site], wanted, run, given)
+        if there is None:
+            return None
+        found[site] = there.absolute()
+    return scenario.model_copy(update={"data": data.moved(found)})
+
+
+def _found(file: Path, wanted: str, run: Path, given: Path | None) -> Path | None:
+    """Find one file by its digest; where the user names a folder, in there.
+
+    Raises:
+        ScenarioError: The user gave another file.
+    """
+    if given is None:
+        return next((each for each in _places(file, run) if _digest_of(each) == wanted), None)
+    there = given / file.name if given.is_dir() else given
+    digest = _digest_of(there)
+    if digest == wanted:
+        return there
+    raise ScenarioError(
+        f"--data: {there} is not the training data of the run: expected a file of SHA-256 "
+        f"{wanted}, found {digest or 'nothing that can be read'}"
+    )
+
+
+def _places(file: Path, run: Path) -> Iterator[Path]:
+    yield file
+    yield run.absolute().parent / file.name
+    yield Path(file.name)
+
+
+def _digest_of(file: Path) -> str | None:
+    """SHA-256 of a file; None where it cannot be read or is larger than data can be."""
+    with suppress(OSError, BlobError):
+        if file.stat().st_size <= FILE_SIZE_MAX:
+            return file_digest(file).hex()
+    return None
+
+
+def _from(run: Path, file: Path) -> str:
+    """The way from a run to a file; links are followed, as the system does on the way up."""
+    folder = os.path.relpath(os.path.realpath(file.parent), os.path.realpath(run))
+    return str(Path(folder) / file.name)
+
+
+def _free_name(name: str, content: bytes, taken: Mapping[str, bytes]) -> str:
+    """A name that no other content has."""
+    free, number = name, 1
+    while taken.get(free, content) != content:
+        number += 1
+        free = f"{number}-{name}"
+    return free

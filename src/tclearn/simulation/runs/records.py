@@ -1,0 +1,92 @@
+"""The results of a run's arrivals and withdrawals; `record_scores` measures them."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from tclearn.formatting.humanize import percent, plural, seconds
+from tclearn.formatting.parts import Table
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class YearScore:
+    """The end of a year, or of the run. Scores are on T as it was then, in millionths."""
+
+    year: int
+    round: int
+    rows: int
+    """The members' training rows on the ledger, as rounded on arrival."""
+    coalition: int
+    first_data: int
+    """The score of the same hospitals, without faults, if they stay with their first block."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnlearningCost:
+    """One rollback for withdrawn patients. Scores are on T as it was then, in millionths."""
+
+    hospital: str
+    round: int
+    """The rounds that had passed."""
+    back_to: int
+    """The round of the model that it restored; 0 for the first model."""
+    score_before: int | None
+    score_after: int | None
+    recovery_rounds: int | None = None
+    """Rounds until the score was within one point of the earlier one; None if it never was."""
+    recovery_us: int | None = None
+    """The simulated time that they took."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecordsResult:
+    """Arrivals and withdrawals in one run."""
+
+    years: tuple[YearScore, ...]
+    """Empty without arrivals, or without T."""
+    withdrawn: int
+    """Patients, rounded up to tens."""
+    not_unlearned: tuple[str, ...]
+    """Hospitals whose withdrawn patients have a part in the final model, by their commitments."""
+    unlearning: tuple[UnlearningCost, ...]
+
+
+def record_rows(found: RecordsResult) -> Iterator[tuple[str, str]]:
+    """The lines of a run's summary, each under its name."""
+    for last in found.years[-1:]:
+        scores = f"{percent(last.coalition)} on T in year {last.year}"
+        yield "arrivals", f"{scores}; {percent(last.first_data)} with the first block only"
+    if found.withdrawn:
+        yield "withdrawn", f"up to {found.withdrawn} patients (rounded up to tens)"
+    for each in found.unlearning:
+        yield "unlearning", _cost(each)
+    if found.not_unlearned:
+        where = ", ".join(found.not_unlearned)
+        yield "not unlearned", f"the model keeps what it learned before withdrawals at {where}"
+
+
+def _cost(cost: UnlearningCost) -> str:
+    target = f"round {cost.back_to}" if cost.back_to else "the beginning"
+    lost = f"{cost.hospital} went back {plural(cost.round - cost.back_to, 'round')} to {target}"
+    if cost.score_before is None:
+        return lost
+    scores = f"{lost}; on T {percent(cost.score_before)} -> {percent(cost.score_after)}"
+    if cost.recovery_rounds is None or cost.recovery_us is None:
+        return f"{scores}, not regained by the end"
+    took = f"{plural(cost.recovery_rounds, 'round')}, {seconds(cost.recovery_us)}"
+    return f"{scores}, within one point again after {took}"
+
+
+def years_table(found: RecordsResult) -> Table:
+    """The scores year by year."""
+    rows = [
+        (
+            str(each.year),
+            str(each.round),
+            str(each.rows),
+            percent(each.coalition),
+            percent(each.first_data),
+        )
+        for each in found.years
+    ]
+    columns = ("year", "round", "training rows", "on T", "first block only")
+    return Table(columns, rows, key="years")

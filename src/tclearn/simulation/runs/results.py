@@ -1,0 +1,218 @@
+"""Reads the files of `tclearn run` as data frames, and checks their form.
+
+The tables are the run's own claims. `tclearn audit` verifies the ledgers.
+"""
+
+import json
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import natural
+from tclearn.formatting.markup import Displayable
+from tclearn.formatting.parts import Part
+from tclearn.ledger.storage.durability import open_regular
+
+from ..engine.directory import METRICS_FOLDER, SCENARIO_FILE, TRACE_FILE
+from ..engine.findings import WHOLE
+from .errors import ReportError
+from .recorded import unpacked
+from .summary import Summary, read_stated, summary_of
+from .summary_text import overview
+from .tables import COLUMNS
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from tclearn.fl.pipeline import Prepared
+
+LINE_SIZE_MAX = 2**20
+"""The longest line of a trace, in bytes."""
+
+
+class RunResult(Displayable):
+    """The results of one run; a table is read on first use.
+
+    The tables and their columns are described in ``docs/outputs.md``. Scores are in millionths,
+    times in simulated microseconds, sizes in bytes; a gap is a missing value. Columns that end with
+    ``_fraction`` and ``_s`` have the same as fractions and in seconds.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        summary: Mapping[str, Any],
+        facts: Summary,
+        scenario: Scenario | None = None,
+        stopped_by: int | None = None,
+        anchor: Path | None = None,
+    ) -> None:
+        self.path = path
+        """The run directory."""
+        self.summary = summary
+        """``run.json``: what the run says of itself."""
+        self.facts = facts
+        """The same, with names and types."""
+        self.stopped_by = stopped_by
+        """The signal that interrupted it, as far as this process knows."""
+        self.anchor = anchor
+        """Where it left its anchor, as far as this process knows."""
+        self._scenario = scenario
+        self._tables: dict[str, pd.DataFrame] = {}
+
+    def parts(self) -> list[Part]:
+        """Return the run in a few lines."""
+        return overview(self.path, self.facts)
+
+    @property
+    def scenario(self) -> Scenario:
+        """The scenario, with every default spelled out.
+
+        Raises:
+            ReportError: The file of the run is damaged.
+        """
+        if self._scenario is None:
+            self._scenario = _scenario(self.path)
+        return self._scenario
+
+    @property
+    def status(self) -> str:
+        """``running``, ``failed``, or why it stopped: `simulation.engine.findings.Ending`."""
+        return self.facts.status
+
+    @property
+    def has_tables(self) -> bool:
+        """Whether it wrote its tables: a run does when it stops, not when it is killed."""
+        return (self.path / METRICS_FOLDER).is_dir()
+
+    @property
+    def rounds(self) -> "pd.DataFrame":
+        """One row per height, as the first hospital to record it did.
+
+        Raises:
+            ReportError: When the table is missing or damaged; so do all others.
+        """
+        return self._table("rounds")
+
+    @property
+    def verdicts(self) -> "pd.DataFrame":
+        """One row per verdict."""
+        return self._table("verdicts")
+
+    @property
+    def updates(self) -> "pd.DataFrame":
+        """One row per submitted update: its norm, whether it was poisoned, and its outcome."""
+        return self._table("updates")
+
+    @property
+    def messages(self) -> "pd.DataFrame":
+        """One row per sender and receiver."""
+        return self._table("messages")
+
+    @property
+    def costs(self) -> "pd.DataFrame":
+        """One row per hospital: signatures, computing time, what it sent."""
+        return self._table("costs")
+
+    @property
+    def stages(self) -> "pd.DataFrame":
+        """One row per hospital and stage: computing time, or messages and bytes sent."""
+        return self._table("stages")
+
+    def scores(self, on: Literal["global", "local"]) -> "pd.DataFrame":
+        """The measured scores in millionths: a row per validated round, a column per hospital.
+
+        A gap is a score that a hospital did not measure.
+
+        Args:
+            on: ``global`` for G, ``local`` for each hospital's own L.
+        """
+        verdicts = self.verdicts.drop_duplicates(["slot", "hospital"])
+        judged = verdicts[verdicts.groupby("slot")["global_score"].transform("count") > 0]
+        table = judged.pivot(index="slot", columns="hospital", values=f"{on}_score")
+        hospitals = sorted(verdicts["hospital"].unique(), key=natural)
+        return table.reindex(columns=hospitals).astype("Int64").rename_axis("round")
+
+    def model(self, height: int | None = None) -> "Prepared":
+        """Return the model that was last accepted: a `torch.nn.Module` with its preparation.
+
+        It takes patients as they were measured; `model.tensor(frame)` makes its input.
+
+        Args:
+            height: Up to which block of the ledger; the last one if None.
+
+        Raises:
+            ReportError: The data of the run have moved, or the ledger does not reach the height.
+        """
+        from .models import trained_model
+
+        return trained_model(self.path, self.scenario, height)
+
+    def events(self) -> Iterator[dict[str, Any]]:
+        """Yield the lines of the trace; one that was cut off by a kill ends them.
+
+        Raises:
+            ReportError: When there is no trace, or a line is not one of ours.
+        """
+        path = self.path / TRACE_FILE
+        try:
+            with open_regular(path) as lines:
+                number = 0
+                while line := lines.readline(LINE_SIZE_MAX):
+                    number += 1
+                    if not line.endswith(b"\n") and len(line) < LINE_SIZE_MAX:
+                        return  # the run was killed as it wrote this
+                    yield _event(line, path, number)
+        except OSError as error:
+            raise ReportError(f"cannot read {path}: {error.strerror}") from None
+
+    def _table(self, name: str) -> "pd.DataFrame":
+        from .frames import read_table, with_units  # pandas takes half a second to load
+
+        if name not in self._tables:
+            path = self.path / METRICS_FOLDER / f"{name}.csv"
+            if not path.is_file() and self.status not in WHOLE:
+                why = f"the run is {self.status}" if self.status == "running" else "the run failed"
+                raise ReportError(
+                    f"{self.path} has no table {name!r}: {why}, and tables are written when a run "
+                    f"stops; its blocks can be read: tclearn ledger log {self.path}"
+                )
+            self._tables[name] = with_units(read_table(path, COLUMNS[name]))
+        return self._tables[name]
+
+
+RunResults = RunResult
+"""The name that it had."""
+
+
+def load_run(directory: str | Path) -> RunResult:
+    """Open a run directory.
+
+    Raises:
+        ReportError: When it is none, or what it says of itself cannot be read.
+    """
+    path = Path(directory)
+    stated = read_stated(path)
+    return RunResult(path, stated, summary_of(stated, path), _scenario(path))
+
+
+def _scenario(run: Path) -> Scenario:
+    if not (run / SCENARIO_FILE).is_file():
+        raise ReportError(f"{run} is not a complete run: it has no {SCENARIO_FILE}")
+    try:
+        return unpacked(run)
+    except ScenarioError as error:
+        first = str(error).partition("\n")[0]
+        raise ReportError(f"the scenario of the run {run} cannot be read: {first}") from None
+
+
+def _event(line: bytes, path: Path, number: int) -> dict[str, Any]:
+    try:
+        found = json.loads(line)
+    except (ValueError, RecursionError):
+        found = None
+    if not isinstance(found, dict) or not {"time_us", "event", "at"} <= found.keys():
+        raise ReportError(f"{path}:{number} is damaged: it is not a trace event")
+    return found

@@ -1,0 +1,54 @@
+"""Checks whether an interrupted run can be resumed here, and finds its inputs."""
+
+from pathlib import Path
+
+from tclearn.ledger.audit.reference import undisputed_replica
+from tclearn.ledger.audit.target import replica_directories
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.evidence.reading import read_genesis_file
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segment_path
+
+from ..adversaries import expanded
+from ..engine.directory import replica_name
+from ..engine.findings import Ending
+from .inputs import IncomparableError, RunInputs, rebuild
+from .summary import read_summary
+
+
+def inputs_to_go_on(run: Path, data: Path | None) -> RunInputs:
+    """Return the inputs of a run, if this installation can resume it.
+
+    Raises:
+        ReportError: There is no such run.
+        ScenarioError: The data that the user named are others.
+        StoreError: It cannot: the run has ended, has no barrier, or other versions made it.
+    """
+    if read_summary(run).status == Ending.FINISHED:
+        raise StoreError(f"{run} has finished; there is nothing to resume")
+    genesis = read_genesis_file(segment_path(undisputed_replica(run), 0)).core.body
+    if not isinstance(genesis, Genesis):
+        raise StoreError(f"{run} contains no genesis")
+    try:
+        found = rebuild(run, genesis, data)
+    except IncomparableError as error:
+        raise StoreError(f"{run} cannot be resumed: {error}") from None
+    if not isinstance(found, RunInputs):
+        raise StoreError(f"{run} cannot be resumed: {found[0]}")
+    if found.scenario.ledger.barrier_every is None:
+        raise StoreError(
+            f"{run} cannot be resumed: its scenario has no barriers; set ledger.barrier_every to a "
+            "number of blocks for runs that may be stopped"
+        )
+    _check_replicas(run, {replica_name(each) for each in expanded(found.scenario).instances})
+    return found
+
+
+def _check_replicas(run: Path, names: set[str]) -> None:
+    """Resuming cuts every replica back to the barrier: refuse if that would reach other files."""
+    for replica in replica_directories(run):
+        if replica.name not in names:
+            raise StoreError(f"{run} cannot be resumed: it did not write {replica}; move that away")
+        for path in (replica, replica / CHECKPOINTS_FOLDER, *contents(replica).own):
+            if path.is_symlink():
+                raise StoreError(f"{run} cannot be resumed: {path} is a link; replace it by a copy")

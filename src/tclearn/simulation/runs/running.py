@@ -1,0 +1,334 @@
+"""A run as a function, for the command, programs and notebooks.
+
+    result = run(load("quickstart"), Path("runs/first"))
+    result = resume(Path("runs/first"))
+
+Both run a scenario in its directory, write the tables, and record the result or the failure in
+``run.json``.
+"""
+
+import shutil
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from dataclasses import fields, replace
+from datetime import UTC, datetime
+from math import isfinite
+from pathlib import Path
+from typing import TYPE_CHECKING, Protocol
+
+from tclearn.config.provenance import provenance
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.algorithm import Algorithm
+from tclearn.crypto.keys.providers.choice import choose
+from tclearn.formatting.shell import command_line
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
+
+from ..coalition.costs import load_profile
+from ..engine.directory import SCENARIO_FILE, RunDirectory, replica_name
+from ..engine.findings import Ending
+from ..engine.resume_point import Barrier
+from . import RUNS_FOLDER
+from .anchoring import keep_anchor
+from .defences import search_result
+from .dosing import dosing_yardsticks
+from .norm_proofs import count_proofs
+from .recorded import packed, private_lists
+from .results import RunResult
+from .summary import (
+    FAILED,
+    RUNNING,
+    InvariantResult,
+    Loss,
+    PrivacySummary,
+    ReplicaEnd,
+    Score,
+    Signatures,
+    Summary,
+    read_summary,
+)
+
+if TYPE_CHECKING:
+    from ..coalition.bootstrap import Coalition
+    from ..coalition.outcome import Outcome, RoundRow
+    from ..screening.result import Screening
+    from .inputs import RunInputs
+
+Progress = Callable[["RoundRow"], None]
+"""Receives each height as the first hospital records it."""
+
+
+class StopSource(Protocol):
+    """Asks a run to stop between two events."""
+
+    def signal(self) -> int | None:
+        """Return the signal that asks for it, if one came."""
+
+
+Stopping = Callable[[], AbstractContextManager[StopSource]]
+"""Entered once a run has begun to write: from then on it is asked to stop, and not just ended."""
+
+
+def _not_told(_: "RoundRow") -> None:
+    """Nobody looks on."""
+
+
+class _Never:
+    """Nothing stops the run."""
+
+    def signal(self) -> None:
+        """None came."""
+
+
+def _never() -> AbstractContextManager[StopSource]:
+    return nullcontext(_Never())
+
+
+def check_ready(scenario: Scenario, out: Path | None) -> None:
+    """Raise the errors of `run` that can be found without loading torch, which takes seconds."""
+    RunDirectory(out or RUNS_FOLDER).check_writable()
+    if out is not None:
+        RunDirectory(out).check_free()
+    load_profile(scenario.costs)
+    choose(Algorithm(scenario.signature))
+
+
+def run(
+    scenario: Scenario,
+    out: Path | None = None,
+    progress: Progress = _not_told,
+    *,
+    stopping: Stopping = _never,
+    repeat: str | None = None,
+) -> RunResult:
+    """Run a scenario, and store its results in a new directory.
+
+    Args:
+        scenario: The scenario.
+        out: The directory; by default one below `RUNS_FOLDER`, named after the scenario.
+        progress: Receives each height.
+        stopping: How it is asked to stop.
+        repeat: The command that repeats the run, which is stored in ``run.json``; by
+            default the one that runs the scenario of the directory.
+
+    Raises:
+        DataError: The data cannot be read or divided.
+        ScenarioError: The scenario does not fit its data, or a file of it cannot be read.
+        StoreError: The directory holds something, or cannot be written.
+    """
+    # torch takes seconds to load, and errors in a scenario should be reported before that.
+    from ..coalition.bootstrap import found
+
+    made_by = provenance()
+    coalition = found(scenario, made_by)
+    beginning = Summary(
+        status=RUNNING,
+        scenario=scenario.name,
+        seed=scenario.seed,
+        started=datetime.now(UTC).isoformat(timespec="seconds"),
+        environment=dict(made_by.environment),
+        sources=made_by.sources.hex(),
+        signatures=Signatures(
+            scenario.signature, next(key.provider for key in coalition.keys.values())
+        ),
+        chain_id=coalition.chain_id.hex(),
+        repeat=repeat or command_line(["tclearn", "run", SCENARIO_FILE]),
+    )
+    with stopping() as stop:
+        directory = (
+            RunDirectory(out) if out else RunDirectory.next_free(RUNS_FOLDER / scenario.name)
+        )
+        text, inputs = packed(scenario, directory.path)
+        directory.create(text, beginning.as_json(), inputs)
+        for hospital, name, content in private_lists(scenario):
+            directory.keep_private(hospital, name, content)
+        for hospital, secrets in coalition.data.secrets.items() if coalition.data else ():
+            directory.keep_private(hospital, SALTS_FILE, encode_salt_secrets(secrets), durable=True)
+        return _carried_out(directory, scenario, coalition, beginning, progress, stop)
+
+
+def resume(
+    out: Path,
+    progress: Progress = _not_told,
+    *,
+    stopping: Stopping = _never,
+    data: Path | None = None,
+) -> RunResult:
+    """Go on with a run that was stopped or killed, from its last barrier to its end.
+
+    Args:
+        out: Its directory.
+        progress: Receives each height.
+        stopping: How it is asked to stop.
+        data: The data that it learns from, if they have moved.
+
+    Raises:
+        ReportError: There is no such run.
+        ScenarioError: The data are others.
+        StoreError: The run has ended, has no barrier, or was made by other versions.
+    """
+    from .resuming import inputs_to_go_on
+
+    return go_on(out, inputs_to_go_on(out, data), progress, stopping=stopping)
+
+
+def go_on(
+    out: Path, inputs: "RunInputs", progress: Progress = _not_told, *, stopping: Stopping = _never
+) -> RunResult:
+    """Do the same with inputs that were read already."""
+    directory, known = RunDirectory(out), read_summary(out)
+    with stopping() as stop:
+        barrier = directory.go_back()
+        shutil.rmtree(directory.metrics, ignore_errors=True)
+        resumed_at = (*(known.resumed_at or ()), barrier.height)
+        beginning = replace(known.beginning, resumed_at=resumed_at)
+        directory.write_summary(beginning.as_json())
+        scenario, coalition = inputs.scenario, inputs.coalition
+        return _carried_out(directory, scenario, coalition, beginning, progress, stop, barrier)
+
+
+def _carried_out(
+    directory: RunDirectory,
+    scenario: Scenario,
+    coalition: "Coalition",
+    beginning: Summary,
+    progress: Progress,
+    stop: StopSource,
+    barrier: Barrier | None = None,
+) -> RunResult:
+    """Play a run, or the rest of one, and write down what came out."""
+    from ..coalition.run import simulate
+    from .drill_measures import measure_drill, read_only_periods
+    from .metrics import write_tables
+    from .record_scores import measure_records
+    from .wire_meter import meter_for
+
+    with _failure_recorded(directory, beginning):
+        meter = meter_for(scenario, coalition)
+        outcome = simulate(
+            scenario, coalition, directory, progress, stop.signal, follower=meter, barrier=barrier
+        )
+        write_tables(outcome, directory.metrics)
+        screened = _screened(scenario, coalition, outcome)
+        summary = ended(beginning, outcome, screened)
+        summary = _with_measurements(summary, scenario, coalition, outcome)
+        summary = replace(summary, wire=None if meter is None else meter.counted)
+        if outcome.stopped_by is None:
+            summary = replace(summary, records=measure_records(scenario, coalition, directory.path))
+        if scenario.recall is not None and outcome.stopped_by is None:
+            summary = replace(summary, drill=measure_drill(directory, coalition, outcome))
+        if scenario.protocol.read_only_after_us is not None:
+            summary = replace(summary, read_only=read_only_periods(directory.trace))
+        directory.write_summary(summary.as_json())
+        has_ended = outcome.ending is Ending.FINISHED
+        if has_ended:
+            directory.forget_barriers()
+    anchor = keep_anchor(directory.path, summary) if has_ended else None
+    known = directory.path, summary.as_json(), summary
+    return RunResult(*known, stopped_by=outcome.stopped_by, anchor=anchor)
+
+
+def _with_measurements(
+    summary: Summary, scenario: Scenario, coalition: "Coalition", outcome: "Outcome"
+) -> Summary:
+    """Add what only runs with proofs, a dosing policy or a joint key measure."""
+    from .threshold_he_attacks import try_cheats
+
+    norm = coalition.plan.norm
+    if norm is not None:
+        summary = replace(summary, proofs=count_proofs(outcome, norm.quantizer.clip))
+        if norm.rule.adaptive is not None:
+            bounds = tuple(norm.at(row.bound_step).quantizer.clip for row in outcome.defences)
+            summary = replace(summary, bounds=bounds)
+        if norm.rule.search is not None:
+            summary = replace(summary, search=search_result(outcome.defences))
+    if scenario.validation.score == "return" and summary.test_recalls:
+        summary = replace(summary, dosing=dosing_yardsticks(coalition.cohort, summary.test_recalls))
+    joint = scenario.protection is not None and scenario.protection.aggregation == "he-threshold"
+    if joint and norm is not None and outcome.stopped_by is None:
+        summary = replace(summary, cheats=try_cheats(coalition, norm))
+    return summary
+
+
+def _screened(scenario: Scenario, coalition: "Coalition", outcome: "Outcome") -> "Screening | None":
+    """Screen the test set with the accepted model, if the scenario asks for it."""
+    if scenario.screening is None or outcome.stopped_by is not None:
+        return None
+    from ..screening.trial import screen_test_set
+
+    count = scenario.screening.patients
+    return screen_test_set(coalition.cohort, outcome.model, count, scenario.seed)
+
+
+@contextmanager
+def _failure_recorded(directory: RunDirectory, beginning: Summary) -> Iterator[None]:
+    """Write down why a run failed, and say that what it recorded before is still there."""
+    failure: Exception
+    try:
+        yield
+    except OSError as error:  # which does not say what was being written
+        failure = StoreError(f"cannot write the run {directory.path}: {error.strerror}")
+    except Exception as error:
+        failure = error
+    else:
+        return
+    reason = str(failure) or type(failure).__name__
+    with suppress(StoreError):
+        directory.write_summary(replace(beginning, status=FAILED, reason=reason).as_json())
+    audit = command_line(["tclearn", "audit", str(directory.path)])
+    failure.add_note(f"the blocks recorded so far are on disk: {audit}")
+    raise failure
+
+
+def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" = None) -> Summary:
+    """The summary of a run that has stopped."""
+    found, privacy_loss = outcome.on_test, outcome.privacy_loss
+    return replace(
+        beginning,
+        status=outcome.ending.value,
+        reason=outcome.reason or None,
+        as_expected=outcome.as_expected,
+        verdicts={
+            invariant.value: InvariantResult(
+                finding.status.value,
+                outcome.expected[invariant].value,
+                finding.reason,
+                finding.time_us,
+            )
+            for invariant, finding in outcome.findings.items()
+        },
+        accepted=outcome.accepted_count,
+        rejected=outcome.rejected_count,
+        global_score=Score(outcome.first_score, outcome.final_score),
+        global_loss=Loss(_finite(outcome.first_loss), _finite(outcome.final_loss)),
+        test_score=None if found is None else {"coalition": found.coalition, **found.without},
+        test_recalls=None if found is None else dict(found.recalls),
+        certified=None if found is None else _by_text(found.certified) or None,
+        trigger_success=None if found is None else found.triggered,
+        privacy=None
+        if privacy_loss is None
+        else PrivacySummary(
+            **{each.name: getattr(privacy_loss, each.name) for each in fields(PrivacySummary)}
+        ),
+        accused=dict(outcome.accused),
+        suspected=dict(outcome.suspected) or None,
+        quarantined_honest=outcome.quarantined_honest,
+        simulated_us=outcome.time_us,
+        trace_events=outcome.event_count,
+        trace_digest=outcome.trace_digest.hex(),
+        chain_head=outcome.chain_head.hex(),
+        replicas={
+            replica_name(row.instance): ReplicaEnd(row.height, row.chain_head.hex())
+            for row in outcome.instances
+        },
+        screening=screened,
+    )
+
+
+def _by_text(numbers: Mapping[int, int]) -> dict[str, int]:
+    return {str(number): part for number, part in numbers.items()}
+
+
+def _finite(number: float | None) -> float | None:
+    """A number as JSON knows numbers."""
+    return number if number is not None and isfinite(number) else None

@@ -1,0 +1,75 @@
+"""Encrypted screening with the model of a run, or with one trained on a cohort's volunteers."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import asdict
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final, Literal
+
+from tclearn.config.data import divided
+from tclearn.config.errors import ScenarioError
+from tclearn.config.rng import stream, stream_seed
+from tclearn.fl.data import Samples
+from tclearn.fl.model import ModelSpec, initial_weights
+from tclearn.fl.training.kernel import train
+from tclearn.fl.training.numerics import pin
+from tclearn.osutil.files import write_new
+
+from ..screening.people import joined_table, people_of, read_cohort
+from ..screening.result import Screening
+from ..screening.trial import chosen, screen_cohort, screen_test_set
+from ..screening.years import TRAINING, keep_vaults
+from .models import recorded_model
+from .recorded import unpacked, with_data
+
+KINDS: Final[Mapping[str, tuple[int, ...]]] = {"logistic": (), "mlp": (16,)}
+"""The models that are trained here, by their hidden units."""
+
+
+AGREE: Final = 0.5
+"""The share of those who did not volunteer at first and agree to join a study now."""
+
+
+def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str, Screening]:
+    """Screen the test set of a run with its accepted model."""
+    pin()
+    scenario, source = unpacked(run), recorded_model(run)
+    there = with_data(scenario, run, None)
+    if there is None:
+        raise ScenarioError(
+            f"the data of {run} were not found; restore them to their original path"
+        )
+    cohort = divided(there, stream_seed(scenario.seed, "cohort"))
+    return scenario.name, screen_test_set(cohort, source.file, count, scenario.seed, advance)
+
+
+def train_and_screen(
+    *,
+    cohort: str,
+    model: str,
+    count: int,
+    seed: int,
+    joined: Path | None,
+    advance: Callable[[], None],
+) -> tuple[str, Screening, dict[str, Any]]:
+    """Train with volunteers, screen others, keep vaults, and let some of them join a study."""
+    pin()
+    dataset = read_cohort(cohort)
+    people = people_of(dataset, seed)
+    volunteers, hidden = people.volunteers, KINDS[model]
+    kind: Literal["logistic", "mlp"] = "mlp" if hidden else "logistic"
+    spec = ModelSpec(kind, volunteers.features.shape[1], 2, hidden)
+    weights = train(spec, initial_weights(spec, seed), volunteers, TRAINING, seed)
+    rows = chosen(len(people.screened), count, seed)
+    patients = Samples(people.screened.features[rows], people.screened.labels[rows])
+    more: dict[str, Any] = {}
+    if joined is not None:
+        agreed = people.rows[stream(seed, "joined").random(len(people.rows)) < AGREE]
+        write_new({joined: joined_table(dataset, agreed)}, "--join")
+        more["joined"] = len(agreed)
+    found = screen_cohort(spec, weights, volunteers.features, patients, seed, advance)
+    with TemporaryDirectory() as folder:
+        years = keep_vaults(people, Path(folder), seed)
+    if years is not None:
+        more["vaults"] = asdict(years)
+    return f"{people.name}, {model}", found, more

@@ -1,0 +1,304 @@
+"""The summary of a run, ``run.json``, as typed values.
+
+Nothing proves it: `tclearn audit` has a reader of its own and compares it with the ledgers.
+"""
+
+import json
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field
+from functools import cache
+from pathlib import Path
+from typing import Any, Final
+
+from pydantic import TypeAdapter, ValidationError
+
+from tclearn.ledger.audit.summary import SUMMARY_FILE, SUMMARY_SIZE_MAX
+from tclearn.ledger.storage.durability import read_regular
+
+from ..engine.findings import Status
+from ..screening.result import Screening
+from .defences import SearchResult
+from .dosing import DosingYardsticks
+from .errors import ReportError
+from .norm_proofs import NormProofs
+from .recall_metrics import Drill, ReadOnlyPeriod
+from .records import RecordsResult
+
+RUNNING: Final = "running"
+"""The status of a run that is in progress, or was killed."""
+FAILED: Final = "failed"
+"""The status of a run that ended with an error."""
+
+
+@dataclass(frozen=True, slots=True)
+class Signatures:
+    """How hospitals sign."""
+
+    algorithm: str
+    """Such as ``ML-DSA-65``."""
+    provider: str
+    """The library that computes it."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaEnd:
+    """The last block of a replica."""
+
+    height: int
+    """Its height."""
+    chain_head: str
+    """Its core hash, in hexadecimal."""
+
+
+@dataclass(frozen=True, slots=True)
+class InvariantResult:
+    """The status of an invariant."""
+
+    verdict: str
+    """``held``, ``violated`` or ``undecided``."""
+    expected: str
+    """Which of them the scenario's author expects; or ``any``."""
+    reason: str
+    """One sentence; where violated, it names the event."""
+    time_us: int | None = None
+    """Simulated time of the violation."""
+
+    @property
+    def as_expected(self) -> bool:
+        """Whether it came out as the scenario's author expects."""
+        return self.expected in (self.verdict, Status.ANY)
+
+
+@dataclass(frozen=True, slots=True)
+class Score:
+    """Scores on G, in millionths."""
+
+    first: int | None
+    """Of the model that the run began with."""
+    final: int | None
+    """Of the model accepted last."""
+
+
+@dataclass(frozen=True, slots=True)
+class Loss:
+    """Mean cross-entropies on G; None where it is no finite number."""
+
+    first: float | None
+    """Of the model that the run began with."""
+    final: float | None
+    """Of the model accepted last."""
+
+
+@dataclass(frozen=True, slots=True)
+class PrivacySummary:
+    """The privacy loss of a run; the fields are those of `PrivacyLoss`."""
+
+    level: str
+    """The protected unit: ``patient``, ``record`` or ``hospital``."""
+    delta: float
+    """The delta that goes with every epsilon."""
+    epsilon: Mapping[str, float]
+    """By hospital."""
+    rows_max: int = 1
+    """The most training rows of one patient."""
+    patient_epsilon: float | None = None
+    """At level ``record``, the epsilon of a patient with several rows."""
+    weak_delta: tuple[str, ...] = ()
+    """Hospitals with 1 / delta patients or more."""
+    not_covered: tuple[str, ...] = ("G and L",)
+    """Other outputs that depend on patients."""
+
+
+@dataclass(frozen=True, slots=True)
+class WireBytes:
+    """The messages of a run as they were encrypted, in bytes; after a resumption, since then."""
+
+    sent: int
+    """All of them."""
+    readable: int
+    """Those that an outsider can decode."""
+    readable_later: int
+    """Those that it can decrypt once X25519 is broken."""
+
+
+@dataclass(frozen=True, slots=True)
+class Cheats:
+    """The success of one malicious member against a threshold key, in a round after the run."""
+
+    honest_updates: int
+    """Updates of the other hospitals in that round."""
+    decrypted_updates: int
+    """Those that it decrypted exactly, with the key that a malformed ciphertext revealed."""
+    round_lost: bool
+    """Whether encrypting another update than the proven one left the round without a model."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Summary:
+    """One run. Unknown values are None, such as the results of a run that is in progress."""
+
+    status: str
+    """``running``, ``failed``, or why it stopped: `simulation.engine.findings.Ending`."""
+    scenario: str | None = None
+    """The name of the scenario."""
+    seed: int | None = None
+    """The master seed."""
+    started: str | None = None
+    """When it was started, as ISO 8601 has it."""
+    environment: Mapping[str, str] | None = None
+    """Versions and kernels on which results depend, by name."""
+    sources: str | None = None
+    """Digest of the sources of tclearn."""
+    signatures: Signatures | None = None
+    """How hospitals sign."""
+    chain_id: str | None = None
+    """Core hash of the genesis."""
+    repeat: str | None = None
+    """The command that gives the same run again."""
+    replicas: Mapping[str, ReplicaEnd] | None = None
+    """Where each replica ends, by its folder."""
+    reason: str | None = None
+    """Why it failed, or stopped before its end by itself."""
+    as_expected: bool | None = None
+    """Whether every invariant came out as the scenario's author expects."""
+    verdicts: Mapping[str, InvariantResult] = field(default_factory=dict)
+    """The status of each invariant; empty until the run stops."""
+    accepted: int | None = None
+    """Models accepted."""
+    rejected: int | None = None
+    """Rounds whose candidate was rejected or never came."""
+    proofs: NormProofs | None = None
+    """The norm proofs, if the scenario has them."""
+    global_score: Score | None = None
+    """On G."""
+    global_loss: Loss | None = None
+    """On G."""
+    test_score: Mapping[str, int] | None = None
+    """On T, in millionths: of the coalition's model, and of models trained without one."""
+    test_recalls: Mapping[str, int] | None = None
+    """The model's recall of each class on T, in millionths."""
+    certified: Mapping[str, int] | None = None
+    """By number of hospitals, the share of T that is correct for any last updates of theirs."""
+    trigger_success: int | None = None
+    """The success rate of a backdoor on the patients that it targets, in millionths."""
+    drill: Drill | None = None
+    """The recalls, if hospitals examine accepted models."""
+    read_only: tuple[ReadOnlyPeriod, ...] | None = None
+    """When hospitals reached no quorum, with `protocol.read_only_after`."""
+    bounds: tuple[float, ...] | None = None
+    """The adaptive norm bound in each round."""
+    search: SearchResult | None = None
+    """The result of the search for a poisoner."""
+    privacy: PrivacySummary | None = None
+    """The privacy loss, if updates are noised."""
+    accused: Mapping[str, int] | None = None
+    """By node, how many of its lies its own signatures prove."""
+    suspected: Mapping[str, tuple[str, ...]] | None = None
+    """The hospitals suspected of false decryption shares, with those that suspect them."""
+    quarantined_honest: tuple[str, ...] | None = None
+    """Hospitals that were quarantined though they neither lied nor poisoned."""
+    simulated_us: int | None = None
+    """Simulated time of the last event."""
+    trace_events: int | None = None
+    """Lines in the trace."""
+    trace_digest: str | None = None
+    """SHA-256 of the trace."""
+    chain_head: str | None = None
+    """Core hash of the last block, at the first hospital that is correct."""
+    screening: Screening | None = None
+    """How screening the test set went, where the scenario asks for it."""
+    dosing: DosingYardsticks | None = None
+    """The baselines of a dosing policy."""
+    wire: WireBytes | None = None
+    """The traffic that an outsider can read, if the transport is encrypted."""
+    cheats: Cheats | None = None
+    """The cheats that a joint key cannot stop, if the run has one."""
+    records: RecordsResult | None = None
+    """The gain from arrivals and the cost of unlearning, if the scenario has either."""
+    resumed_at: tuple[int, ...] | None = None
+    """The heights from which it was resumed."""
+
+    @property
+    def unexpected(self) -> Mapping[str, InvariantResult]:
+        """The invariants that did not come out as the scenario's author expects."""
+        return {name: each for name, each in self.verdicts.items() if not each.as_expected}
+
+    @property
+    def beginning(self) -> "Summary":
+        """The summary before the first round."""
+        return Summary(
+            status=RUNNING,
+            scenario=self.scenario,
+            seed=self.seed,
+            started=self.started,
+            environment=self.environment,
+            sources=self.sources,
+            signatures=self.signatures,
+            chain_id=self.chain_id,
+            repeat=self.repeat,
+        )
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the content of ``run.json``; unknown values are omitted, except the replicas."""
+        stated = json.loads(json.dumps(asdict(self)))  # which has lists, and no tuples
+        stated["verdicts"] = stated["verdicts"] or None
+        return {
+            key: value for key, value in stated.items() if value is not None or key == "replicas"
+        }
+
+
+@cache
+def _reader() -> TypeAdapter[Summary]:
+    return TypeAdapter(Summary)
+
+
+def read_stated(run: Path) -> dict[str, Any]:
+    """Return ``run.json`` as it is.
+
+    Raises:
+        ReportError: There is no such run, or the file is damaged.
+    """
+    file = run / SUMMARY_FILE
+    try:
+        if not file.exists():
+            what = "no directory" if not run.is_dir() else f"no run: it has no {SUMMARY_FILE}"
+            raise ReportError(f"{run} is {what}; give the directory of a run, such as runs/NAME")
+        found = json.loads(read_regular(file, SUMMARY_SIZE_MAX))
+    except OSError as error:
+        raise ReportError(f"cannot read {file}: {error.strerror}") from None
+    except (ValueError, RecursionError):
+        raise ReportError(f"{file} is damaged: it is not JSON") from None
+    if not isinstance(found, dict) or not isinstance(found.get("status"), str):
+        raise ReportError(f"{file} is not the summary of a run: it has no status")
+    return found
+
+
+def summary_of(stated: Mapping[str, Any], run: Path) -> Summary:
+    """Return ``run.json`` with names and types; keys of other versions are passed over.
+
+    Raises:
+        ReportError: A value is none of its key.
+    """
+    try:
+        return _reader().validate_python(stated)
+    except ValidationError as error:
+        first = error.errors(include_url=False, include_input=False)[0]
+        what = f"{'.'.join(map(str, first['loc']))}: {first['msg']}"
+        raise ReportError(f"{run / SUMMARY_FILE} is damaged: {what}") from None
+
+
+def read_summary(run: Path) -> Summary:
+    """Return what a run says of itself.
+
+    Raises:
+        ReportError: There is no such run, or the file is damaged.
+    """
+    return summary_of(read_stated(run), run)
+
+
+def stated_by(run: Path) -> Summary:
+    """Return the same, where nothing rests on it: the status is ``unknown`` if it is damaged."""
+    try:
+        return read_summary(run)
+    except ReportError:
+        return Summary(status="unknown")

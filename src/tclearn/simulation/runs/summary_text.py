@@ -1,0 +1,152 @@
+"""The result of a run in words, for the command and for Python."""
+
+import math
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+from tclearn.config.load import brings_code
+from tclearn.config.scenario import Scenario
+from tclearn.config.withdrawals import without_ids
+from tclearn.formatting.humanize import percent, percent_of_one, plural, seconds, size
+from tclearn.formatting.parts import Facts, Part, bold
+
+from ..engine.findings import Ending
+from .defences import defence_rows
+from .dosing import dosing_rows
+from .norm_proofs import proof_rows
+from .recall_metrics import drill_rows, read_only_words
+from .records import record_rows
+from .summary import FAILED, RUNNING, Cheats, InvariantResult, PrivacySummary, Summary
+
+_ENDS = {
+    RUNNING: "running, or killed",
+    FAILED: "failed",
+    Ending.INTERRUPTED: "interrupted",
+}
+_UNITS = {"patient": "patient", "record": "training row", "hospital": "hospital's training set"}
+_BASELINES = {
+    "global": "G only",
+    "local": "local",
+    "local_with_global": "local + G",
+    "pooled": "pooled",
+}
+"""The training data of the baselines; local scores are means over the hospitals."""
+
+
+def overview(run: Path, facts: Summary) -> list[Part]:
+    """A run in a few lines."""
+    rows = [("status", _status(facts))]
+    rows += [(name, _judged(each)) for name, each in (facts.verdicts or {}).items()]
+    rows += measured(facts)
+    rows.append(("directory", str(run)))
+    return [bold(f"Run of {facts.scenario or 'a scenario'}, seed {facts.seed}"), Facts(rows)]
+
+
+def _status(facts: Summary) -> str:
+    if facts.as_expected is None or facts.status in _ENDS:
+        words = _ENDS.get(facts.status, facts.status)
+    else:
+        words = "as expected" if facts.as_expected else "not as expected"
+    return f"{words}: {facts.reason}" if facts.reason else words
+
+
+def _judged(invariant: InvariantResult) -> str:
+    if invariant.as_expected:
+        return invariant.verdict
+    return f"{invariant.verdict}, expected {invariant.expected}: {invariant.reason}"
+
+
+def measured(facts: Summary) -> Iterator[tuple[str, str]]:
+    """The measurements, each with its name."""
+    if facts.global_score is not None:
+        score = f"{percent(facts.global_score.first)} -> {percent(facts.global_score.final)}"
+        yield "models", f"{facts.accepted} accepted, {facts.rejected} rejected; score on G {score}"
+    if facts.proofs is not None:
+        yield from proof_rows(facts.proofs)
+    if facts.screening is not None:
+        told = f"{percent_of_one(facts.screening.same_class)} classified as in plaintext"
+        yield "screened", f"{facts.screening.patients} patients under encryption, {told}"
+        yield from facts.screening.diagnoses.rows() if facts.screening.diagnoses else ()
+    if facts.test_score is not None:
+        scores = {name: percent(score) for name, score in facts.test_score.items()}
+        classes = (f"{name} {percent(part)}" for name, part in (facts.test_recalls or {}).items())
+        yield "on T", f"{scores.get('coalition', '-')} ({', '.join(classes)})"
+        baselines = (f"{data} {scores[key]}" for key, data in _BASELINES.items() if key in scores)
+        yield "baselines", ", ".join(baselines)
+    if facts.records is not None:
+        yield from record_rows(facts.records)
+    if facts.dosing is not None:
+        yield from dosing_rows(facts.dosing)
+    for faulty, part in (facts.certified or {}).items():
+        whoever = "1 hospital" if faulty == "1" else f"{faulty} hospitals"
+        yield "certified", f"{percent(part)} of T, for any last update of any {whoever}"
+    yield from defence_rows(facts.bounds, facts.search)
+    if facts.privacy is not None:
+        yield "privacy", privacy_words(facts.privacy)
+    if facts.trigger_success is not None:
+        yield "backdoor", f"success rate {percent(facts.trigger_success)} on T"
+    if facts.drill is not None:
+        yield from drill_rows(facts.drill)
+    if facts.read_only is not None:
+        yield "read-only", read_only_words(facts.read_only)
+    if facts.wire is not None:
+        now, later = size(facts.wire.readable), size(facts.wire.readable_later)
+        read = f"an outsider reads {now} today, {later} once X25519 is broken"
+        yield "transport", f"{size(facts.wire.sent)} encrypted; {read}"
+    if facts.cheats is not None:
+        yield from cheat_rows(facts.cheats)
+    if facts.simulated_us is not None:
+        yield "simulated", f"{seconds(facts.simulated_us)}, {facts.trace_events} events"
+
+
+def secrecy_limit(scenario: Scenario) -> str | None:
+    """Against whom homomorphic encryption holds; None if the scenario has none."""
+    if scenario.protection is None or not scenario.protection.encrypts:
+        return None
+    return (
+        "Encrypted updates are hidden from outsiders and from members that follow the protocol, "
+        "not from a malicious member: nothing proves that a ciphertext is well formed or holds the "
+        "proven update."
+    )
+
+
+def cheat_rows(cheats: Cheats) -> Iterator[tuple[str, str]]:
+    """The success of one malicious member after the run, by name of the attack."""
+    opened = f"{cheats.decrypted_updates} of {cheats.honest_updates} honest updates"
+    yield (
+        "cheat 1",
+        f"tried after the run: a member's malformed ciphertext lets it decrypt {opened}",
+    )
+    effect = "costs the round" if cheats.round_lost else "has no effect"
+    yield "cheat 2", f"tried after the run: encrypting an update other than the proven one {effect}"
+
+
+def privacy_words(loss: PrivacySummary) -> str:
+    """The privacy loss of a run, rounded up, with its limits."""
+    ends = (each(loss.epsilon.values(), default=0) for each in (min, max))
+    low, high = (f"{math.ceil(round(each * 100, 6)) / 100:.2f}" for each in ends)
+    span = high if low == high else f"{low} to {high}"
+    parts = [f"epsilon {span} of each {_UNITS.get(loss.level, loss.level)}, delta {loss.delta:.3g}"]
+    if loss.level == "record" and loss.rows_max > 1:
+        bound = "no bound" if loss.patient_epsilon is None else f"epsilon {loss.patient_epsilon:g}"
+        parts.append(f"{bound} for a patient with {loss.rows_max} rows")
+    if loss.weak_delta:
+        where = plural(len(loss.weak_delta), "hospital")
+        parts.append(f"this delta gives no guarantee at {where}, where it is 1 / patients or more")
+    return "; ".join([*parts, f"not covered: {', '.join(loss.not_covered)}"])
+
+
+def repeating(name: str, scenario: Scenario, settings: Iterable[str]) -> list[str]:
+    """The words of the command that gives the same run again."""
+    words = ["tclearn", "run", name, "--seed", str(scenario.seed)]
+    for setting in settings:
+        words += ["--set", without_ids(setting)]
+    return [*words, "--allow-code"] if brings_code(scenario) else words
+
+
+def without_places(words: Iterable[str]) -> Iterator[str]:
+    """Keep the names of files alone: a run that is passed on does not describe a machine."""
+    for word in words:
+        key, equals, value = word.rpartition("=")
+        path = Path(value)
+        yield f"{key}{equals}{path.name}" if path.is_absolute() else word

@@ -1,0 +1,82 @@
+"""The result of a screening: agreement with plaintext, costs, and each role's view."""
+
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from tclearn.formatting.humanize import percent_of_one
+
+
+@dataclass(slots=True)
+class Costs:
+    """Milliseconds of processor time and bytes of one patient, on average."""
+
+    keys_ms: float = 0.0
+    """The patient makes keys, and the cloud loads them: once."""
+    patient_ms: float = 0.0
+    """The patient encrypts a record and opens a score."""
+    researcher_ms: float = 0.0
+    """The researcher encrypts the model."""
+    cloud_ms: float = 0.0
+    """The cloud computes."""
+    key_bytes: float = 0.0
+    """Keys that are handed out: once."""
+    record_bytes: float = 0.0
+    """The encrypted record."""
+    model_bytes: float = 0.0
+    """The encrypted model."""
+    score_bytes: float = 0.0
+    """The encrypted score."""
+
+
+@dataclass(frozen=True, slots=True)
+class Diagnoses:
+    """The decrypted results against the truth; the second class of the data counts as ill."""
+
+    ill: int
+    """Screened patients who are ill."""
+    missed: int
+    """Those of them who were classified as healthy."""
+    healthy: int
+    """Screened patients who are healthy."""
+    false_alarms: int
+    """Those of them who were classified as ill."""
+
+    def rows(self) -> tuple[tuple[str, str], ...]:
+        """Sensitivity and specificity in words, each under its name."""
+        return (
+            ("sensitivity", _rate(self.missed, self.ill, "ill patients missed")),
+            ("specificity", _rate(self.false_alarms, self.healthy, "healthy patients flagged")),
+        )
+
+
+def _rate(wrong: int, count: int, what: str) -> str:
+    return f"{percent_of_one(1 - wrong / count)}: {wrong} of {count} {what}" if count else "-"
+
+
+@dataclass(frozen=True, slots=True)
+class Screening:
+    """The result of a screening."""
+
+    patients: int
+    """How many were screened."""
+    auc_learned: float | None
+    """Area under the ROC curve of the model as it was learned; None if one class is missing."""
+    auc_encrypted: float | None
+    """The same of the opened scores."""
+    same_class: float
+    """The share of patients who get the same class as by the same arithmetic in plaintext."""
+    same_as_learned: float
+    """The share who get the class of the trained model, whose ReLUs are not approximated."""
+    worst_error: float
+    """The largest difference between a score and the same arithmetic in plaintext."""
+    costs: Costs
+    """Of one patient."""
+    sees: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The values of the first patient that each role can read, found by trial."""
+    diagnoses: Diagnoses | None = None
+    """How often the result was wrong; None in runs of versions that did not count it."""
+
+    def as_json(self) -> dict[str, Any]:
+        """Return it as JSON has it."""
+        return asdict(self) | {"sees": {role: list(what) for role, what in self.sees.items()}}

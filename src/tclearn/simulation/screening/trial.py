@@ -1,0 +1,201 @@
+"""One screening of a cohort: each patient has a separate key, and three roles exchange bytes.
+
+    researcher --- model under the patient's public key --> cloud
+    patient ------ record, and keys that open nothing ----> cloud
+    patient <----- score ---------------------------------- cloud
+
+Times are processor times of this machine, which other work may share.
+"""
+
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.rng import stream
+from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
+from tclearn.fl.data import Cohort, Samples
+from tclearn.fl.data.dataset import Features, Labels, Rows
+from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, logits, spec_of
+from tclearn.fl.screening.encrypted import (
+    ScorerShape,
+    encrypt_model,
+    encrypt_record,
+    form_of,
+    opened,
+    packed_model,
+    screen,
+)
+from tclearn.fl.screening.knowledge import readable
+from tclearn.fl.screening.scorer import Scorer, scorer_of, scores, with_one
+
+from .result import Costs, Diagnoses, Screening
+
+
+def screen_test_set(
+    cohort: Cohort, file: bytes, count: int, seed: int, advance: Callable[[], None] = lambda: None
+) -> Screening:
+    """Screen patients of T with the model in a file; it is fitted on G, which all members know.
+
+    Raises:
+        ScenarioError: T is empty.
+        SpecError: The model is too deep or too large.
+    """
+    if not len(cohort.test_set):
+        raise ScenarioError(
+            "there is no test set T to screen; give data.test_fraction, such as 20%"
+        )
+    spec = spec_of(file)
+    rows, volunteers = chosen(len(cohort.test_set), count, seed), cohort.global_set.features
+    patients = Samples(cohort.test_set.features[rows], cohort.test_set.labels[rows])
+    return screen_cohort(spec, from_bytes(spec, file), volunteers, patients, seed, advance)
+
+
+def screen_cohort(
+    spec: ModelSpec,
+    weights: Weights,
+    volunteers: Features,
+    patients: Samples,
+    seed: int,
+    advance: Callable[[], None] = lambda: None,
+) -> Screening:
+    """Screen patients with a model that was trained in plaintext.
+
+    Args:
+        spec: The model.
+        weights: Its parameters.
+        volunteers: The plaintext records that the model may be fitted on, float32[n, d].
+        patients: The patients to screen.
+        seed: Gives the random numbers that mask the slots next to a result.
+        advance: Called after each patient.
+
+    Raises:
+        DataError: The patients are not made for this model.
+        SpecError: The model is too deep or too large.
+    """
+    scorer = scorer_of(spec, weights, volunteers)
+    form, costs, found = form_of(scorer), Costs(), list[float]()
+    sees: Mapping[str, tuple[str, ...]] = {}
+    chance = stream(seed, "cover")
+    for record in patients.features:
+        score, held = _screened(form, scorer, record, chance, costs)
+        sees = sees or _sees(form, scorer, record, score, held)
+        found.append(score)
+        advance()
+    features, _ = as_tensors(spec, patients)
+    outputs = logits(weights, features).numpy()
+    both = len(set(patients.labels.tolist())) > 1
+    learned, encrypted = outputs[:, 1] - outputs[:, 0], np.array(found)
+    clear = scores(scorer, patients.features)
+    for name, total in asdict(costs).items():
+        setattr(costs, name, round(total / len(patients), 3))
+    return Screening(
+        patients=len(patients),
+        auc_learned=auc(learned, patients.labels) if both else None,
+        auc_encrypted=auc(encrypted, patients.labels) if both else None,
+        same_class=float(np.mean((clear > 0) == (encrypted > 0))),
+        same_as_learned=float(np.mean((learned > 0) == (encrypted > 0))),
+        worst_error=float(np.abs(encrypted - clear).max()),
+        costs=costs,
+        sees=sees,
+        diagnoses=_diagnoses(encrypted > 0, patients.labels == 1),
+    )
+
+
+def _diagnoses(called_ill: NDArray[np.bool_], ill: NDArray[np.bool_]) -> Diagnoses:
+    return Diagnoses(
+        ill=int(ill.sum()),
+        missed=int((ill & ~called_ill).sum()),
+        healthy=int((~ill).sum()),
+        false_alarms=int((~ill & called_ill).sum()),
+    )
+
+
+def chosen(patient_count: int, count: int, seed: int) -> Rows:
+    """Return the rows of so many patients, or of all if there are fewer."""
+    return np.sort(stream(seed, "screened").permutation(patient_count)[:count])
+
+
+def auc(found: NDArray[Any], labels: Labels) -> float:
+    """Return the area under the ROC curve; NaN if one class is missing.
+
+    It is the share of pairs in which the ill has the higher score (Mann and Whitney, 1947).
+    """
+    ill, well = found[labels == 1], np.sort(found[labels == 0])
+    if not len(ill) or not len(well):
+        return float("nan")
+    below = np.searchsorted(well, ill, "left") + np.searchsorted(well, ill, "right")
+    return float(below.mean() / (2 * len(well)))
+
+
+@dataclass(frozen=True, slots=True)
+class _Held:
+    """All bytes of one patient's screening, by who made them."""
+
+    secret: bytes
+    public: bytes
+    evaluation: bytes
+    record: bytes
+    model: bytes
+    score: bytes
+
+
+def _screened(
+    form: ScorerShape, scorer: Scorer, record: Features, chance: np.random.Generator, costs: Costs
+) -> tuple[float, _Held]:
+    """Screen one patient; the score, and what was made on the way."""
+    with _timed(costs, "keys_ms"):
+        key = CkksKey(form.parameters)
+        public, evaluation = key.public_key(), key.evaluation_keys(form.steps)
+        evaluator = CkksEvaluator(form.parameters, evaluation)
+    with _timed(costs, "researcher_ms"):
+        model = encrypt_model(form, scorer, public)
+    with _timed(costs, "patient_ms"):
+        sealed = encrypt_record(form, record, key)
+    with _timed(costs, "cloud_ms"):
+        result = screen(form, evaluator, sealed, model, chance)
+    with _timed(costs, "patient_ms"):
+        score = opened(form, key, result)
+    costs.key_bytes += len(public) + evaluation.size
+    costs.record_bytes += len(sealed)
+    costs.model_bytes += len(model)
+    costs.score_bytes += len(result)
+    keys = evaluation.relinearisation + evaluation.rotations
+    return score, _Held(key.secret(), public, keys, sealed, model, result)
+
+
+def _sees(
+    form: ScorerShape, scorer: Scorer, record: Features, score: float, held: _Held
+) -> Mapping[str, tuple[str, ...]]:
+    """The values that each role can read from the bytes that it has made or received."""
+    truths = {
+        "record": with_one(record[None])[0],
+        "model": packed_model(form, scorer),
+        "score": np.array([score / form.scale]),
+    }
+    record_clear, model_clear = truths["record"].tobytes(), truths["model"].tobytes()
+    patient = (held.secret, record_clear, held.score)
+    cloud = (held.evaluation, held.record, held.model, held.score)
+    roles = {
+        "patient": patient,
+        "researcher": (held.public, model_clear),
+        "cloud": cloud,
+        "cloud and researcher": (*cloud, held.public, model_clear),
+        "cloud and patient": (*cloud, *patient),
+    }
+    return {
+        role: tuple(name for name in truths if name in readable(form.parameters, pieces, truths))
+        for role, pieces in roles.items()
+    }
+
+
+@contextmanager
+def _timed(costs: Costs, name: str) -> Iterator[None]:
+    began = time.process_time()
+    yield
+    setattr(costs, name, getattr(costs, name) + 1000 * (time.process_time() - began))

@@ -1,0 +1,110 @@
+"""The owner's side of a vault: everything that needs the secret key."""
+
+import json
+import math
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from nacl.exceptions import CryptoError
+from nacl.secret import Aead
+
+from tclearn.crypto.digest import digest
+from tclearn.crypto.homomorphic.ckks import CkksKey
+from tclearn.fl.errors import VaultError
+from tclearn.fl.screening.vault import PARAMETERS, Term, encrypt_values
+from tclearn.ledger.storage.durability import replace_file
+from tclearn.osutil.files import check_new, write_new
+
+from .files import VISITS_MAX, PublicKeyFile, ResultFile, SecretKeyFile, VisitFile, read, to_bytes
+from .store import PUBLIC_KEY, Vault
+
+_PADDING_BYTES: Final = 2**14
+"""Cells are padded to a multiple of this, so that their length does not show their values."""
+
+
+@dataclass(frozen=True, slots=True)
+class Visit:
+    """The measurements of one visit."""
+
+    cells: Mapping[str, str]
+    """By column; empty if missing."""
+    terms: Mapping[Term, float]
+    """The same as numbers for a model."""
+
+
+def create_vault(folder: Path, key_path: Path) -> Vault:
+    """Create an empty vault and its secret key."""
+    if key_path.resolve().is_relative_to(folder.resolve()):
+        raise VaultError(f"{key_path} would be handed over with the vault; give another --key")
+    check_new(key_path, "--key")
+    if (folder / PUBLIC_KEY).exists() or any(folder.glob("*.visit")):
+        raise VaultError(f"{folder} already holds a vault; give another folder")
+    key = CkksKey(PARAMETERS)
+    public = PublicKeyFile(key.public_key(), key.evaluation_keys().relinearisation)
+    for parent in (folder, key_path.parent):
+        parent.mkdir(parents=True, exist_ok=True)
+    # The key comes first: after a crash there must be no vault without one.
+    replace_file(key_path, to_bytes(SecretKeyFile(public.owner, key.secret())), mode=0o600)
+    write_new({folder / PUBLIC_KEY: to_bytes(public)}, "VAULT")
+    return Vault(folder)
+
+
+class VaultOwner:
+    """The holder of a secret key."""
+
+    def __init__(self, key_path: Path) -> None:
+        if not key_path.exists():
+            raise VaultError(
+                f"{key_path}: no such key; use a backup of it, since nothing else opens the vault"
+            )
+        self._path = key_path
+        self._file = read(SecretKeyFile, key_path)
+        self._key = CkksKey(PARAMETERS, self._file.secret)
+        self._box = Aead(digest("tclearn/vault-cells/v1", [self._file.secret]))
+
+    def add(self, vault: Vault, visit: Visit) -> Path:
+        """Encrypt a visit into the vault, and return its file."""
+        self._check(vault.public_key.owner, str(vault.folder))
+        number = vault.visit_count() + 1
+        if number > VISITS_MAX:
+            raise VaultError(f"{vault.folder} is full with {VISITS_MAX} visits; start a new vault")
+        cells = json.dumps(dict(visit.cells)).encode()
+        cells += b" " * (-len(cells) % _PADDING_BYTES)
+        file = VisitFile(
+            owner=self._file.owner,
+            number=number,
+            terms=encrypt_values(visit.terms, number - 1, self._key),
+            cells=bytes(self._box.encrypt(cells, b"%d" % number)),
+        )
+        write_new({vault.path_of(number): to_bytes(file)}, "VAULT")
+        return vault.path_of(number)
+
+    def records(self, vault: Vault) -> list[dict[str, str]]:
+        """Return the exact cells of all visits."""
+        self._check(vault.public_key.owner, str(vault.folder))
+        records = []
+        for visit in vault.visits():
+            try:
+                records.append(json.loads(self._box.decrypt(visit.cells, b"%d" % visit.number)))
+            except CryptoError:
+                raise VaultError(f"{vault.path_of(visit.number)} was altered") from None
+        return records
+
+    def log_odds(self, result: ResultFile) -> list[float]:
+        """Return the exact scores. They leak the key (Li and Micciancio 2021): share `percents`."""
+        self._check(result.owner, "this result")
+        return [float(each) for each in self._key.decrypt(result.scores)[: len(result.absent)]]
+
+    def percents(self, result: ResultFile) -> list[int]:
+        """Return the probability of the positive class at each visit, in whole percent."""
+        return [round(50 + 50 * math.tanh(score / 2)) for score in self.log_odds(result)]
+
+    def pseudonym(self, study: str) -> str:
+        """Return a name that cannot be linked to the vault or to other studies without the key."""
+        return "p" + digest("tclearn/vault-pseudonym/v1", [self._file.secret, study]).hex()[:16]
+
+    def _check(self, owner: bytes, what: str) -> None:
+        if owner != self._file.owner:
+            raise VaultError(f"{self._path} is the key of another vault and does not open {what}")

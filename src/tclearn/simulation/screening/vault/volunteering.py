@@ -1,0 +1,72 @@
+"""An owner releases agreed columns for training: pseudonymised, which is not anonymous."""
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+from tclearn.fl.data.sources import read_table
+from tclearn.fl.data.spec import TableSpec
+from tclearn.fl.errors import VaultError
+from tclearn.fl.readers.cells import as_text
+from tclearn.fl.text import csv_text, folded, listed
+
+PATIENT: Final = "patient"
+BAND_YEARS: Final = 10
+OLDEST_BAND: Final = 90
+"""Higher ages are rare enough to identify a person."""
+
+Record = Mapping[str, str]
+
+
+def age_columns(columns: Sequence[str]) -> list[str]:
+    """Return the columns whose name contains the word "age"."""
+    return [name for name in columns if re.search(r"\bage\b", folded(name))]
+
+
+def released(
+    records: Sequence[Record], columns: Sequence[str], ages: Sequence[str], pseudonym: str
+) -> list[Record]:
+    """Keep the agreed columns, with each age replaced by the lower end of its band."""
+    stored = sorted({name for record in records for name in record} - {PATIENT})
+    for name in columns:
+        if name not in stored:
+            raise VaultError(f"cannot release column {name!r}; the vault has {listed(stored)}")
+
+    def cell(record: Record, name: str) -> str:
+        text = record.get(name, "")
+        try:
+            age = float(text) if name in ages else None
+        except ValueError:  # missing, or a category such as "70-79"
+            return text
+        return text if age is None else str(min(int(age // BAND_YEARS) * BAND_YEARS, OLDEST_BAND))
+
+    return [{PATIENT: pseudonym} | {name: cell(each, name) for name in columns} for each in records]
+
+
+def joined(cohort: Path, own: Sequence[Record]) -> list[Record]:
+    """Return a cohort's rows, with this person's earlier rows replaced by `own`."""
+    table = read_table(cohort, TableSpec(PATIENT))
+    if set(table.names) != own[0].keys():
+        raise VaultError(f"{cohort} has the columns {listed(table.names)}; release the same ones")
+    cells = zip(*(as_text(each).fill_null("").to_pylist() for each in table.columns), strict=True)
+    rows = (dict(zip(table.names, row, strict=True)) for row in cells)
+    return [*(row for row in rows if row[PATIENT] != own[0][PATIENT]), *own]
+
+
+def rarest_count(rows: Sequence[Record], identifying: Sequence[str]) -> int:
+    """Return how many people share the rarest history of these columns: the k of k-anonymity.
+
+    A pseudonym links a person's visits, so an observer compares all of them together.
+    """
+    histories = defaultdict(list)
+    for row in rows:
+        histories[row[PATIENT]].append(tuple(row[name] for name in identifying))
+    return min(Counter(map(tuple, histories.values())).values())
+
+
+def as_csv(rows: Sequence[Record]) -> bytes:
+    """Return a table that a scenario can name."""
+    names = list(rows[0])
+    return csv_text([names, *([row[name] for name in names] for row in rows)]).encode()

@@ -1,0 +1,171 @@
+"""Vaults over years: people add visits, and each year's model runs on all visits so far."""
+
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from tclearn.crypto.homomorphic.ckks import CkksKey
+from tclearn.fl.data import Samples
+from tclearn.fl.data.dataset import Features
+from tclearn.fl.model import ModelSpec, initial_weights
+from tclearn.fl.screening.knowledge import readable
+from tclearn.fl.screening.scorer import Floats, Scorer, scorer_of, scores, with_one
+from tclearn.fl.screening.vault import ONE, PARAMETERS, Term, encrypt_weights, plaintexts
+from tclearn.fl.training.kernel import train
+from tclearn.fl.training.spec import TrainingSpec
+
+from .people import People
+from .vault.files import ModelFile, ResultFile, SecretKeyFile, read, to_bytes
+from .vault.owner import VaultOwner, Visit, create_vault
+from .vault.store import Vault
+
+TRAINING: Final = TrainingSpec(epochs=20, batch_size=16, learning_rate=0.05)
+PERSONS: Final = 3
+"""How many vaults are kept in a trial."""
+
+
+@dataclass(frozen=True, slots=True)
+class Years:
+    """The result of keeping vaults over the years."""
+
+    persons: int
+    """Vaults that were kept."""
+    models: int
+    """Models, one for each year."""
+    results: int
+    """Scores that were opened: for each model all visits so far."""
+    same_class: float
+    """The share of them that give the same class as the model in plaintext."""
+    worst_error: float
+    """The largest difference between a score and the same arithmetic in plaintext."""
+    screening_ms: float
+    """Processor time to apply a model to all visits of one person."""
+    visit_bytes: int
+    """One visit."""
+    model_bytes: int
+    """One model."""
+    cloud_reads: tuple[str, ...]
+    """The values of the first person that the cloud can read, found by trial."""
+    backup_opens: bool
+    """Whether the backup of the first person's key opens the last result."""
+    opens_without_key: bool
+    """Whether another key does, after the first one was lost or destroyed."""
+
+
+def keep_vaults(
+    people: People, directory: Path, seed: int, advance: Callable[[], None] = lambda: None
+) -> Years | None:
+    """Keep the vaults of some people with several visits; None if there are no such people.
+
+    Args:
+        people: The cohort.
+        directory: An empty one for the vaults.
+        seed: Orders the training.
+        advance: Called after each person.
+    """
+    names, counts = np.unique(people.persons, return_counts=True)
+    chosen = names[counts > 1][:PERSONS]
+    if not len(chosen):
+        return None
+    models = [_model_of(people, year, seed) for year in range(int(counts.max()))]
+    kept = []
+    for person in chosen:
+        visits = people.screened.features[people.persons == person]
+        kept.append(_keep(visits, models, directory / str(person)))
+        advance()
+    years = [year for each in kept for year in each.years]
+    found = np.concatenate([year.found for year in years])
+    clear = np.concatenate([year.clear for year in years])
+    first = kept[0]
+    return Years(
+        persons=len(kept),
+        models=len(models),
+        results=len(found),
+        same_class=float(np.mean((found > 0) == (clear > 0))),
+        worst_error=float(np.abs(found - clear).max()),
+        screening_ms=round(sum(year.spent_ms for year in years) / len(years), 1),
+        visit_bytes=first.vault.path_of(1).stat().st_size,
+        model_bytes=len(to_bytes(years[0].model)),
+        cloud_reads=tuple(sorted(_cloud_reads(first, models[len(first.years) - 1]))),
+        backup_opens=_opens(first, CkksKey(PARAMETERS, read(SecretKeyFile, first.key).secret)),
+        opens_without_key=_opens(first, CkksKey(PARAMETERS)),
+    )
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Year:
+    """A visit was added, and the year's model ran on all visits so far."""
+
+    model: ModelFile
+    result: ResultFile
+    found: Floats
+    """The opened scores."""
+    clear: Floats
+    """The same in plaintext."""
+    spent_ms: float
+    """Of the cloud."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Kept:
+    """The vault of one person after all visits."""
+
+    vault: Vault
+    key: Path
+    visits: Features
+    years: tuple[_Year, ...]
+
+
+def _keep(visits: Features, models: Sequence[Scorer], folder: Path) -> _Kept:
+    key = folder.with_suffix(".key")
+    vault = create_vault(folder, key)
+    owner, public = VaultOwner(key), vault.public_key
+    years = []
+    for number, (values, scorer) in enumerate(zip(with_one(visits), models, strict=False)):
+        owner.add(vault, Visit({}, _terms(values)))
+        weights = encrypt_weights(_terms(scorer.plus[0]), public.encryption)
+        model = ModelFile(public.owner, "ill", weights)
+        began = time.process_time()
+        result = vault.screen(model)
+        spent_ms = 1000 * (time.process_time() - began)
+        found, clear = np.array(owner.log_odds(result)), scores(scorer, visits[: number + 1])
+        years.append(_Year(model, result, found, clear, spent_ms))
+    return _Kept(vault, key, visits, tuple(years))
+
+
+def _terms(numbers: Floats) -> dict[Term, float]:
+    """Name prepared features, or their weights, by position; the constant is the last."""
+    *features, constant = numbers.tolist()
+    return {ONE: constant} | {Term("value", str(at)): each for at, each in enumerate(features)}
+
+
+def _cloud_reads(kept: _Kept, model: Scorer) -> frozenset[str]:
+    """The values that show in all that the cloud has received or computed for one person."""
+    last, public = kept.years[-1], kept.vault.public_key
+    held = [public.encryption, public.relinearisation, last.result.scores]
+    held += dict(last.model.weights).values()
+    held += [piece for visit in kept.vault.visits() for _, piece in visit.terms]
+    value, weight = plaintexts(with_one(kept.visits)[0, 0], model.plus[0, 0])
+    truths = {"record": np.array([value]), "model": np.array([weight]), "score": last.clear}
+    return readable(PARAMETERS, held, truths)
+
+
+def _opens(kept: _Kept, key: CkksKey) -> bool:
+    """Whether a key opens the last result."""
+    last = kept.years[-1]
+    return bool(
+        np.allclose(key.decrypt(last.result.scores)[: len(last.found)], last.found, atol=0.01)
+    )
+
+
+def _model_of(people: People, year: int, seed: int) -> Scorer:
+    """The model of a year: it has learned from the visits of volunteers up to then."""
+    known = people.volunteer_visits <= year
+    samples = Samples(people.volunteers.features[known], people.volunteers.labels[known])
+    spec = ModelSpec("logistic", samples.features.shape[1], 2)
+    weights = train(spec, initial_weights(spec, seed), samples, TRAINING, seed + year)
+    return scorer_of(spec, weights, samples.features)

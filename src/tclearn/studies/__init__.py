@@ -1,0 +1,26 @@
+"""Studies over many runs: parameter grids, replications, estimates and theory."""
+
+__all__ = [
+    "axes",
+    "bounds",
+    "calibration",
+    "cell",
+    "errors",
+    "family",
+    "findings",
+    "measures",
+    "plan",
+    "reproducing",
+    "results",
+    "results_schema",
+    "running",
+    "scheduler",
+    "schema",
+    "source",
+    "statistics",
+    "stopping",
+    "store",
+    "task",
+    "unlearning",
+    "work",
+]

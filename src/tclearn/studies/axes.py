@@ -1,0 +1,167 @@
+"""The axes of a study: their syntax, the settings of each value, and all combinations."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import product
+from typing import Any, Final
+
+from tclearn.config.checks import Break
+from tclearn.config.checks import Path as YamlPath
+from tclearn.config.fields import LINE_MAX, kind_of
+
+from .claims import Label
+
+AXES_MAX: Final = 8
+"""The most axes."""
+
+POINTS_MAX: Final = 1000
+"""The most values of one axis."""
+
+FAULTY_AXIS: Final = "faulty"
+"""The axis of how many hospitals are faulty."""
+
+
+@dataclass(frozen=True, slots=True)
+class Setting:
+    """A value at a path of the scenario or of the study."""
+
+    path: str
+    """Dotted."""
+    value: Any
+    """As in the file."""
+    origin: YamlPath
+    """Its place in the file."""
+
+
+@dataclass(frozen=True, slots=True)
+class Point:
+    """One value of an axis."""
+
+    label: Label
+    """Its name."""
+    settings: tuple[Setting, ...]
+    """The keys that it sets."""
+
+
+@dataclass(frozen=True, slots=True)
+class Axis:
+    """A parameter that differs between cells."""
+
+    name: str
+    """A path of the scenario, or a name of the author's."""
+    points: tuple[Point, ...]
+    """Its values, in order."""
+
+    @property
+    def labels(self) -> tuple[Label, ...]:
+        """The names of its values."""
+        return tuple(point.label for point in self.points)
+
+
+def axes_of(sweep: Mapping[str, Any], written: Mapping[str, Any] | None = None) -> tuple[Axis, ...]:
+    """Return the axes of a study, in the order of the file.
+
+    Args:
+        sweep: The axes, with the paths of files absolute.
+        written: The same as their author wrote them, which is what cells are called by.
+    """
+    named = sweep if written is None else written
+    return tuple(
+        Axis(name, tuple(_points(name, points, named[name]))) for name, points in sweep.items()
+    )
+
+
+def _points(
+    axis: str, points: Mapping[str, Any] | Sequence[Any], written: Mapping[str, Any] | Sequence[Any]
+) -> Iterator[Point]:
+    if isinstance(points, Mapping):
+        for label, settings in points.items():
+            origin: YamlPath = ("sweep", axis, label)
+            yield Point(
+                label,
+                tuple(Setting(path, value, (*origin, path)) for path, value in settings.items()),
+            )
+    else:
+        for index, (value, label) in enumerate(zip(points, written, strict=True)):
+            yield Point(label, (Setting(axis, value, ("sweep", axis, index)),))
+
+
+def combinations(axes: Sequence[Axis]) -> Iterator[tuple[Point, ...]]:
+    """Yield one value of each axis, the last axis fastest."""
+    yield from product(*(axis.points for axis in axes))
+
+
+def count_of(axes: Sequence[Axis]) -> int:
+    """The number of combinations."""
+    count = 1
+    for axis in axes:
+        count *= len(axis.points)
+    return count
+
+
+def named(axes: Mapping[str, Label]) -> str:
+    """Name a cell in a message."""
+    return ", ".join(f"{axis}={_shown(value)}" for axis, value in axes.items())
+
+
+def _shown(value: Any) -> str:
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def matches(axes: Mapping[str, Any], where: Mapping[str, Any]) -> bool:
+    """Whether a cell is one of those that are meant."""
+    return all(
+        _same(axes.get(axis), wanted)
+        if not isinstance(wanted, tuple)
+        else any(_same(axes.get(axis), each) for each in wanted)
+        for axis, wanted in where.items()
+    )
+
+
+def _same(value: object, wanted: object) -> bool:
+    return value == wanted and isinstance(value, bool) == isinstance(wanted, bool)
+
+
+def breaks_in_sweep(sweep: Mapping[str, Any]) -> Iterator[Break]:
+    """Yield what is wrong with the axes of a study file."""
+    if len(sweep) > AXES_MAX:
+        yield ("sweep",), f"expected at most {AXES_MAX} axes, found {len(sweep)}"
+    for axis, points in sweep.items():
+        path: YamlPath = ("sweep", axis)
+        if axis == FAULTY_AXIS:
+            yield path, "'faulty' is the axis of faulty hospitals; write it as 'faulty.count'"
+        elif isinstance(points, Mapping):
+            yield from _breaks_in_variants(path, points)
+        elif isinstance(points, (list, tuple)):
+            yield from _breaks_in_values(path, points)
+        else:
+            wanted = "expected a list of values, or labels with what each of them sets"
+            yield path, f"{wanted}, found {kind_of(points)}"
+
+
+def _breaks_in_values(path: YamlPath, points: Sequence[object]) -> Iterator[Break]:
+    yield from _breaks_in_number(path, len(points), "value")
+    for index, value in enumerate(points):
+        if not isinstance(value, (str, int, float)):
+            wanted = "expected a number, text, true or false"
+            advice = f"give it a label: 'NAME: {{LABEL: {{{path[-1]}: …}}}}'"
+            yield (*path, index), f"{wanted}, found {kind_of(value)}; {advice}"
+        elif any(value == other and type(value) is type(other) for other in points[:index]):
+            yield (*path, index), f"{kind_of(value)} is listed twice"
+
+
+def _breaks_in_variants(path: YamlPath, points: Mapping[str, object]) -> Iterator[Break]:
+    yield from _breaks_in_number(path, len(points), "label")
+    for label, settings in points.items():
+        if not isinstance(settings, Mapping):
+            wanted = "expected paths and values such as 'protocol.name: scp'"
+            yield (*path, label), f"{wanted}, found {kind_of(settings)}"
+        if not label or len(label) > LINE_MAX or not label.isprintable():
+            yield (*path, label), f"expected a label of 1 to {LINE_MAX} printable characters"
+
+
+def _breaks_in_number(path: YamlPath, count: int, what: str) -> Iterator[Break]:
+    if not count:
+        yield path, f"the axis is empty; give at least one {what}, or remove it"
+    elif count > POINTS_MAX:
+        yield path, f"expected at most {POINTS_MAX} {what}s, found {count}"

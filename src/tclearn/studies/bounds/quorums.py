@@ -1,0 +1,128 @@
+"""Which faulty hospitals halt, outvote or split a coalition.
+
+With quorums of T among n hospitals, n - T + 1 halt it, T outvote the others, and 2T - n split it.
+"""
+
+from collections.abc import Mapping, Set
+from fractions import Fraction
+from functools import cached_property, lru_cache
+from itertools import combinations
+from math import comb, floor
+from typing import Final, Literal, TypeAlias
+
+from tclearn.config.checks import DEFAULT
+from tclearn.config.scenario import Scenario
+from tclearn.config.sections import ProtocolSection, QuorumSetSection
+
+from .formula import AtLeast, blocking, fewest, overlap, satisfies, satisfying_counts
+from .search import SUBSETS_MAX, Subsets, least_overlap
+
+Power: TypeAlias = Literal["halt", "outvote", "split"]
+"""The power of faulty hospitals: the others contain no quorum, they contain one themselves, or two
+quorums share no honest hospital."""
+
+_SHARES: Final = {"majority": "1/2", "two-thirds": "2/3"}
+
+_TRIED_MAX: Final = 50_000
+"""The most sets of faulty hospitals that are tried one by one."""
+
+
+class Quorums:
+    """The quorums of a coalition."""
+
+    def __init__(self, trust: Mapping[str, AtLeast], *, deletion: bool) -> None:
+        """Take each hospital's quorum set, and whether liars may claim another one, as in SCP."""
+        self._trust = trust
+        self._deletion = deletion
+        declared = set(trust.values())
+        self.common = declared.pop() if len(declared) == 1 else None
+        """The quorum set of all hospitals; None if they differ."""
+
+    def can(self, power: Power, faulty: Set[str]) -> bool | None:
+        """Whether these hospitals have a power; None if the coalition is too large to tell."""
+        match power:
+            case "halt":
+                return not self._contains_quorum(self._trust.keys() - faulty)
+            case "outvote":
+                return self._contains_quorum(faulty)
+            case "split":
+                if self.common is None:
+                    return None if self._subsets is None else self._subsets.split_by(faulty)
+                return self._leaves_two(len(faulty)) and satisfies(faulty, overlap(self.common))
+
+    def share_that_can(self, power: Power, count: int) -> float | None:
+        """The fraction of all sets of a size that have a power; None if there are too many."""
+        total = comb(len(self._trust), count)
+        if power == "split" and not self._leaves_two(count):
+            return 0.0
+        if (common := self.common) is not None:
+            formula = {"halt": blocking(common), "outvote": common, "split": overlap(common)}[power]
+            return satisfying_counts(formula, len(self._trust))[count] / total
+        if total > _TRIED_MAX:
+            return None
+        found = [self.can(power, set(each)) for each in combinations(self._trust, count)]
+        return None if None in found else found.count(True) / total
+
+    @cached_property
+    def fewest_splitting(self) -> int | None:
+        """The fewest liars that split the others; more than all if none do, None if unknown."""
+        never = len(self._trust) + 1
+        if self.common is not None:
+            needed = fewest(overlap(self.common))
+            return needed if self._leaves_two(needed) else never
+        if self._subsets is None:
+            return least_overlap(self._trust, deletion=self._deletion)
+        return next((size for size in range(never) if self.share_that_can("split", size)), never)
+
+    @cached_property
+    def fewest_blocking(self) -> int:
+        """The size of the smallest set that is v-blocking for some hospital."""
+        return min(fewest(blocking(each)) for each in set(self._trust.values()))
+
+    @cached_property
+    def _subsets(self) -> Subsets | None:
+        small = 2 ** len(self._trust) <= SUBSETS_MAX
+        return Subsets(self._trust, deletion=self._deletion) if small else None
+
+    def _leaves_two(self, liar_count: int) -> bool:
+        """A fork needs an honest hospital on each side."""
+        return len(self._trust) - liar_count >= 2
+
+    def _contains_quorum(self, hospitals: Set[str]) -> bool:
+        while hospitals:
+            satisfied = {each for each in hospitals if satisfies(hospitals, self._trust[each])}
+            if satisfied == hospitals:
+                return True
+            hospitals = satisfied
+        return False
+
+
+def quorum_size(rule: str, hospital_count: int) -> int:
+    """T of a rule that asks for more than a share of n hospitals: floor(share * n) + 1."""
+    return floor(Fraction(_SHARES.get(rule, rule)) * hospital_count) + 1
+
+
+def quorums_of(scenario: Scenario) -> Quorums:
+    """The quorums that a scenario declares."""
+    protocol, names = scenario.protocol, frozenset(scenario.hospitals)
+    trust = tuple((name, _declared(protocol, name, names)) for name in scenario.hospitals)
+    return _shared(trust, protocol.name == "scp")
+
+
+@lru_cache(maxsize=16)
+def _shared(trust: tuple[tuple[str, AtLeast], ...], deletion: bool) -> Quorums:
+    """One object for all cells of a family, so that its searches run once."""
+    return Quorums(dict(trust), deletion=deletion)
+
+
+def _declared(protocol: ProtocolSection, hospital: str, names: frozenset[str]) -> AtLeast:
+    if protocol.authority is not None:
+        return AtLeast(1, frozenset({protocol.authority}))
+    if protocol.rule == "quorum-sets":
+        return _formula(protocol.quorum_sets.get(hospital) or protocol.quorum_sets[DEFAULT])
+    return AtLeast(protocol.quorum or quorum_size(protocol.rule, len(names)), names)
+
+
+def _formula(section: QuorumSetSection) -> AtLeast:
+    inner = tuple(map(_formula, section.inner_sets))
+    return AtLeast(section.threshold, frozenset(section.validators), inner)

@@ -1,0 +1,188 @@
+"""Runs a scenario many times, in processes of this machine, and counts the verdicts.
+
+The seed of a run derives from the scenario's seed and the run's number. The number and the timing
+of processes do not affect the result.
+"""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import wait
+from concurrent.futures.process import BrokenProcessPool
+from contextlib import closing
+from itertools import takewhile
+from typing import Final
+
+from tclearn.config.faults import (
+    Gaussian,
+    LabelFlip,
+    NotANumber,
+    Poison,
+    Scaling,
+    SignFlip,
+    hospital_of,
+)
+from tclearn.config.load import scenario_digest
+from tclearn.config.rng import stream_seed
+from tclearn.config.scenario import Scenario
+from tclearn.config.units import format_fraction
+from tclearn.consensus.statements import REASON_DEADLINE
+from tclearn.osutil.workers import POLL_S, WORKERS_MAX, WorkerPool
+from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.simulation.coalition.outcome import Outcome
+
+from ..cell import versions
+from ..errors import StudyError
+from ..replication import full_outcome
+from .result import Calibration, chance_of
+
+RUNS_MAX: Final = 100_000
+"""The most runs."""
+
+
+CONFIDENCE: Final = 0.95
+"""Of the intervals."""
+
+
+GOOD = "good"
+"""The name of a candidate that is not poisoned."""
+
+Counts = Mapping[str, tuple[int, int]]
+"""By what was done to a candidate: verdicts that accept, and verdicts."""
+
+
+def calibrate(
+    scenario: Scenario,
+    runs: int,
+    workers: int = 1,
+    progress: Callable[[int], None] = lambda _: None,
+    stopped: Callable[[], bool] = lambda: False,
+) -> Calibration | None:
+    """Measure how often honest hospitals accept candidates. One worker means this process.
+
+    Returns:
+        What was measured; None if it was stopped.
+
+    Raises:
+        StudyError: The numbers are none; no candidate was judged that nobody poisoned; a worker
+            process ended.
+        ScenarioError: The scenario cannot be run.
+    """
+    if not 1 <= runs <= RUNS_MAX:
+        raise StudyError(f"expected 1 to {RUNS_MAX} runs, found {runs}")
+    if not 1 <= workers <= WORKERS_MAX:
+        raise StudyError(f"expected 1 to {WORKERS_MAX} workers, found {workers}")
+    seeds = tuple(stream_seed(scenario.seed, "calibration", number) for number in range(runs))
+    replications = [scenario.model_copy(update={"seed": seed}) for seed in seeds]
+    counted = []
+    for counts in _counted(replications, min(workers, runs), stopped):
+        counted.append(counts)
+        progress(len(counted))
+    return None if len(counted) < runs or stopped() else _summary(scenario, seeds, counted)
+
+
+def _counted(
+    scenarios: Sequence[Scenario], workers: int, stopped: Callable[[], bool]
+) -> Iterator[Counts]:
+    """Yield the counts of each scenario in order, until stopped."""
+    if workers == 1:
+        yield from map(counted_verdicts, takewhile(lambda _: not stopped(), scenarios))
+        return
+    try:
+        with closing(WorkerPool(workers)) as pool:
+            for future in [pool.submit(counted_verdicts, each) for each in scenarios]:
+                while not wait([future], POLL_S).done and not stopped():
+                    pass
+                if stopped():
+                    return
+                yield future.result()
+    except BrokenProcessPool:
+        raise StudyError(
+            "a worker process died, perhaps out of memory; use fewer with --workers"
+        ) from None
+
+
+def counted_verdicts(scenario: Scenario) -> Counts:
+    """Run a scenario and count its verdicts."""
+    return tally(scenario, full_outcome(scenario))
+
+
+def _summary(scenario: Scenario, seeds: tuple[int, ...], counted: Sequence[Counts]) -> Calibration:
+    names = sorted({name for counts in counted for name in counts} - {GOOD})
+    if not any(GOOD in counts for counts in counted):
+        raise StudyError(
+            "expected a clean candidate, found none that an honest hospital judged; "
+            "let some hospitals be honest in some rounds"
+        )
+
+    return Calibration(
+        scenario.name,
+        scenario_digest(scenario).hex(),
+        CONFIDENCE,
+        seeds,
+        versions("full"),
+        chance_of(*_by_run(counted, [GOOD]), CONFIDENCE),
+        chance_of(*_by_run(counted, names), CONFIDENCE) if names else None,
+        {name: chance_of(*_by_run(counted, [name]), CONFIDENCE) for name in names},
+    )
+
+
+def _by_run(counted: Sequence[Counts], names: Sequence[str]) -> tuple[list[int], list[int]]:
+    """Verdicts that accept, and verdicts, of each run."""
+    kept = [[counts.get(name, (0, 0)) for name in names] for counts in counted]
+    return (
+        [sum(accepted for accepted, _ in each) for each in kept],
+        [sum(count for _, count in each) for each in kept],
+    )
+
+
+def tally(scenario: Scenario, outcome: Outcome) -> Counts:
+    """Count the verdicts of one run.
+
+    A verdict counts if its hospital neither lies nor poisons, and judged a candidate: one that was
+    recorded, accepted or not. What combines several updates is poisoned if one of them is.
+    """
+    scenario = expanded(scenario)
+    poisons = [fault for fault in scenario.faults if isinstance(fault, Poison)]
+    apart = {*lying_hospitals(scenario.faults), *(fault.hospital for fault in poisons)}
+    made = {
+        row.height: _named(poisons, row.authors, row.height)
+        for row in outcome.rounds
+        if row.authors
+    }
+    found: dict[str, tuple[int, int]] = {}
+    for verdict in outcome.verdicts:
+        what = made.get(verdict.slot)
+        if what is None or hospital_of(verdict.instance) in apart:
+            continue
+        if verdict.reason == REASON_DEADLINE:
+            continue  # it saw no candidate
+        accepted, count = found.get(what, (0, 0))
+        found[what] = (accepted + verdict.accept, count + 1)
+    return dict(sorted(found.items()))
+
+
+def _named(poisons: Iterable[Poison], authors: Iterable[str], slot: int) -> str:
+    """The name of a candidate: the attacks on its updates."""
+    attacks = {
+        _attack(fault)
+        for fault in poisons
+        if fault.hospital in authors
+        and fault.from_round <= slot
+        and (fault.until_round is None or slot <= fault.until_round)
+    }
+    return " and ".join(sorted(attacks)) or GOOD
+
+
+def _attack(fault: Poison) -> str:
+    match fault:
+        case LabelFlip(fraction_ppm=fraction):
+            return f"label-flip {format_fraction(fraction)}"
+        case SignFlip(factor=factor):
+            return f"sign-flip {factor:g}"
+        case Scaling(factor=factor):
+            return f"scaling {factor:g}"
+        case Gaussian(sigma=sigma):
+            return f"gaussian {sigma:g}"
+        case NotANumber():
+            return "nan"
+        case _:
+            return "poison"

@@ -1,0 +1,202 @@
+"""Computes a batch of one cell's replications in a worker, as lines of JSON.
+
+A task holds all that its replications depend on, so that any process on any machine of equal
+versions gives the same bytes. Replication i of every cell has the same seed: cells are compared in
+pairs.
+"""
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, Final, Literal
+
+from pydantic import TypeAdapter
+
+from tclearn.config.faults import Fault
+from tclearn.config.permission import allow_code
+from tclearn.config.provenance import environment, sources
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.adversaries.fault_model import lying_hospitals
+
+from .corruption import gradually
+from .errors import StudyError
+from .incentives import priced
+from .measures import Fidelity
+from .placement import place, place_groups, purpose_of
+from .random_faults import drawn
+from .task import Task, replication_seed
+
+if TYPE_CHECKING:
+    from tclearn.simulation.consensus_only.trial import Trial
+
+_FAULTS: Final[TypeAdapter[tuple[Fault, ...]]] = TypeAdapter(tuple[Fault, ...])
+
+COLLUDE: Final = "collude"
+"""The kind of fault that names several hospitals."""
+SPLIT: Final = "split"
+"""The kind of fault that names none, and finds its own."""
+
+
+@dataclass(frozen=True, slots=True)
+class BatchResult:
+    """Some replications of a cell."""
+
+    lines: tuple[bytes, ...]
+    """A JSON object each, in order."""
+    versions: Mapping[str, str]
+    """Of what computed them."""
+
+
+def replications(task: Task, first: int, count: int) -> BatchResult:
+    """Compute `count` replications of a cell, from index `first`: one worker's batch."""
+    if task.code:  # it was allowed where the task was made
+        allow_code(True, task.code)
+    rows = _ROWS[task.fidelity]
+    lines = []
+    for index, (seed, row) in enumerate(rows(task, first, count), first):
+        try:
+            lines.append(encoded({"replication": index, "seed": seed, **row}))
+        except ValueError as error:  # a number that is none
+            error.add_note(f"replication {index} of seed {seed}")
+            raise
+    return BatchResult(tuple(lines), versions(task.fidelity))
+
+
+def encoded(value: Mapping[str, Any]) -> bytes:
+    """Return an object as one line of a cell's file."""
+    return (json.dumps(value, allow_nan=False, separators=(",", ":")) + "\n").encode()
+
+
+def versions(fidelity: Fidelity) -> dict[str, str]:
+    """Return what rows depend on beside their task: libraries, kernels, our sources."""
+    return {**environment(learning=fidelity != "protocol"), "sources": sources().hex()[:16]}
+
+
+def check_versions(who: str, theirs: Mapping[str, str], ours: Mapping[str, str]) -> None:
+    """Check that a worker gives the bytes that we would.
+
+    Raises:
+        StudyError: What its rows depend on differs.
+    """
+    for name in sorted(ours):
+        if theirs.get(name) != ours[name]:
+            raise StudyError(
+                f"{who} has {name} {theirs.get(name, 'missing')}, and this is {ours[name]}; "
+                "identical results need the same versions everywhere"
+            )
+
+
+def filled(
+    fault: Mapping[str, Any], hospitals: tuple[NodeId, ...], *, these: bool = False
+) -> list[dict[str, Any]]:
+    """Return what a fault is of some hospitals, as in a scenario file.
+
+    Args:
+        fault: As the study says it, without names.
+        hospitals: Who is faulty.
+        these: Whether it must be these, of a split too, which else finds its own.
+    """
+    if not hospitals:
+        return []
+    if fault.get("kind") == SPLIT and not these:
+        return [{**fault, "faulty": len(hospitals)}]
+    if fault.get("kind") in (COLLUDE, SPLIT):
+        return [{**fault, "hospitals": list(hospitals)}]
+    return [{**fault, "hospital": hospital} for hospital in hospitals]
+
+
+def scenario_of(task: Task, seed: int) -> Scenario:
+    """Return the scenario of a replication.
+
+    Raises:
+        StudyError: The faulty hospitals cannot be placed.
+    """
+    scenario = task.scenario.model_copy(update={"seed": seed})
+    if task.fault is None or not (task.faulty or task.chance):
+        return scenario
+    if task.chance is not None:
+        chosen = drawn(task.chance, scenario, seed)
+    elif task.by is not None:
+        chosen = place_groups(task.faulty, scenario, task.by, task.placement, seed)
+    else:
+        chosen = place(task.faulty, scenario, task.placement, purpose_of(task.fault), seed)
+    said = filled(task.fault, chosen, these=task.chance is not None or task.by is not None)
+    faults = (*scenario.faults, *_FAULTS.validate_python(tuple(said)))
+    scenario = scenario.model_copy(update={"faults": faults})
+    return scenario if task.corruption is None else gradually(scenario, task.corruption)
+
+
+def trial_at(task: Task, scenario: Scenario) -> "Trial":
+    """Return what a replication of agreement alone runs.
+
+    Raises:
+        SimulationError: A split cannot be computed.
+    """
+    from tclearn.simulation.consensus_only.trial import Verdicts, trial_of
+
+    from .deadline import deadline_us
+
+    verdicts = Verdicts(task.good_ppm, task.poisoned_ppm)
+    mode: Literal["judged", "bare"] = "judged" if task.judged else "bare"
+    trial = replace(trial_of(scenario), verdicts=verdicts, mode=mode)
+    if task.spare_timeouts is None:
+        return trial
+    return replace(trial, time_limit_us=deadline_us(trial, task.spare_timeouts))
+
+
+def _protocol_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    from .replication import protocol_row
+
+    if task.adversaries:
+        yield from _attacked_rows(task, first, count)
+        return
+
+    trial = None
+    for index in range(first, first + count):
+        seed = replication_seed(task.seed, index)
+        if trial is None or task.chance is not None or task.placement == "random":
+            trial = trial_at(task, scenario_of(task, seed))
+        trial = replace(trial, seed=seed)
+        yield seed, _with_prices(task, trial, protocol_row(trial))
+
+
+def _with_prices(task: Task, trial: "Trial", row: Mapping[str, Any]) -> Mapping[str, Any]:
+    if task.incentives is None:
+        return row
+    liars = lying_hospitals(trial.faults)
+    prices = priced(
+        task.incentives,
+        forked=row["agreement"] == "violated",
+        bribed=sum(not liars.isdisjoint(group) for group in task.groups),
+        convicted=row["culprits"],
+    )
+    return {**row, **prices}
+
+
+def _attacked_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    from .portfolio.attacks import Portfolio
+
+    portfolio = Portfolio(task)
+    for index in range(first, first + count):
+        yield replication_seed(task.seed, index), portfolio.row(index)
+
+
+def _learning_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    from .replication import learning_row
+
+    for index in range(first, first + count):
+        seed = replication_seed(task.seed, index)
+        yield seed, learning_row(scenario_of(task, seed))
+
+
+def _full_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    from .replication import full_row
+
+    for index in range(first, first + count):
+        seed = replication_seed(task.seed, index)
+        yield seed, full_row(scenario_of(task, seed))
+
+
+_ROWS: Final = {"protocol": _protocol_rows, "learning": _learning_rows, "full": _full_rows}
+"""The function that computes replications, by fidelity."""

@@ -1,0 +1,169 @@
+"""The schema of a study's expectations about cells, thresholds and rates."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Annotated, Any, Final, Literal, TypeAlias
+
+from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
+
+from tclearn.config.checks import Break
+from tclearn.config.checks import Path as YamlPath
+from tclearn.config.errors import ScenarioError, shown
+from tclearn.config.fields import Line, Section, kind_of, refusal
+from tclearn.config.scenario import HOSPITALS_MAX
+from tclearn.config.units import parse_duration, parse_fraction
+
+Label: TypeAlias = str | int | float | bool
+"""The value of an axis."""
+
+
+def _read_where(value: object) -> object:
+    if not isinstance(value, Mapping):
+        raise refusal(f"expected a mapping of axes to values, found {kind_of(value)}")
+    for axis, wanted in value.items():
+        entries = wanted if isinstance(wanted, (list, tuple)) else [wanted]
+        if not entries or not all(isinstance(each, (str, int, float)) for each in entries):
+            raise refusal(f"{shown(str(axis))}: expected a value of the axis, or a list of some")
+    return {
+        axis: tuple(wanted) if isinstance(wanted, (list, tuple)) else wanted
+        for axis, wanted in value.items()
+    }
+
+
+Where: TypeAlias = Annotated[
+    Mapping[str, Any], BeforeValidator(_read_where), WithJsonSchema({"type": "object"})
+]
+"""Which cells are meant: an axis and its value, or a list of values; all of an axis not named."""
+
+
+def _read_bound(value: object) -> float:
+    """Read a bound: a number, a fraction in per cent, or a duration in microseconds."""
+    if isinstance(value, bool) or not isinstance(value, (int, float, str)):
+        raise refusal(f"expected a number, '95 %' or '250 ms', found {kind_of(value)}")
+    if not isinstance(value, str):
+        return float(value)
+    try:
+        return parse_fraction(value) / 1e6 if value.endswith("%") else float(parse_duration(value))
+    except ScenarioError as error:
+        raise refusal(str(error)) from None
+
+
+Bound: TypeAlias = Annotated[
+    float,
+    BeforeValidator(_read_bound),
+    WithJsonSchema({"anyOf": [{"type": "number"}, {"type": "string"}]}),
+]
+
+
+class ThresholdClaim(Section):
+    """Expected thresholds."""
+
+    where: Where = Field(default={})
+    """The thresholds, selected by axis values; all by default."""
+
+    located: Annotated[int, Field(ge=0, le=HOSPITALS_MAX)] | Literal["theory", "never"] | None = (
+        None
+    )
+    """The largest tolerated number of faulty hospitals: a number, `theory`, or `never` if no number
+    breaks the property."""
+
+    at_least: Annotated[int, Field(ge=0, le=HOSPITALS_MAX)] | None = None
+    """A lower bound on the tolerated number."""
+
+    at_most: Annotated[int, Field(ge=0, le=HOSPITALS_MAX)] | None = None
+    """An upper bound on the tolerated number."""
+
+
+def _form_of_claim(value: object) -> str:
+    return "(claim)" if isinstance(value, Mapping | ThresholdClaim) else "(theory)"
+
+
+class OtherCells(Section):
+    """Reference cells for a comparison."""
+
+    where: Where
+    """The axis values in which the reference differs from the compared cell."""
+
+    of: Line | None = None
+    """The measure in the reference cells; by default the same one."""
+
+
+class Expectation(Section):
+    """One expected result."""
+
+    thresholds: (
+        Annotated[
+            Annotated[Literal["theory"], Tag("(theory)")]
+            | Annotated[ThresholdClaim, Tag("(claim)")],
+            Discriminator(_form_of_claim),
+        ]
+        | None
+    ) = None
+    """Expected thresholds: `theory` wherever theory predicts one, or explicit values."""
+
+    rates: Literal["theory"] | None = None
+    """Observed rates match the exact theoretical rates, where known, at a joint confidence of 99
+    %."""
+
+    means: Literal["theory"] | None = None
+    """Every mean of `least_deposit` or `attack_cost` equals its closed form."""
+
+    where: Where = Field(default={})
+    """The cells, selected by axis values; all by default."""
+
+    of: Line | None = None
+    """The measure whose rate or mean is compared; by default the question's estimate."""
+
+    at_least: Bound | None = None
+    """The lower bound."""
+
+    at_most: Bound | None = None
+    """The upper bound."""
+
+    less_than: OtherCells | None = None
+    """Reference cells that must have a greater value."""
+
+    more_than: OtherCells | None = None
+    """Reference cells that must have a smaller value."""
+
+    by: Bound | None = None
+    """The minimum difference from the reference cells."""
+
+    based_on: Literal["estimate", "interval"] = "estimate"
+    """Whether the estimate is compared, or the end of its interval that is nearer to the bound."""
+
+
+_CELL_KEYS: Final = ("where", "of", "at_least", "at_most", "less_than", "more_than", "by")
+_COMPARISONS: Final = ("at_least", "at_most", "less_than", "more_than")
+
+
+def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iterator[Break]:
+    """Check that each entry expects something, and what its question can answer."""
+    for index, expected in enumerate(expect):
+        path: YamlPath = ("expect", index)
+        told = [key for key in _CELL_KEYS if getattr(expected, key) not in (None, {})]
+        if expected.thresholds is not None:
+            if question != "threshold":
+                asked = f"the question is for a {question}"
+                yield (*path, "thresholds"), f"requires a threshold question; {asked}"
+            if told:
+                yield (*path, told[0]), "cannot be used next to 'thresholds'; move it inside"
+            if isinstance(expected.thresholds, ThresholdClaim):
+                yield from _breaks_in_claim((*path, "thresholds"), expected.thresholds)
+        elif expected.rates is not None:
+            if question not in ("rate", "threshold"):
+                yield (*path, "rates"), f"applies to rates, found a {question}"
+        elif expected.means is not None:
+            if question != "mean":
+                yield (*path, "means"), f"applies to means, found a {question}"
+        elif not set(told) & set(_COMPARISONS):
+            yield (
+                path,
+                f"expects nothing; give 'thresholds', 'rates' or one of {', '.join(_COMPARISONS)}",
+            )
+        elif expected.by is not None and not {"less_than", "more_than"} & set(told):
+            yield (*path, "by"), "requires 'less_than' or 'more_than'"
+
+
+def _breaks_in_claim(path: YamlPath, claim: ThresholdClaim) -> Iterator[Break]:
+    if claim.located is None and claim.at_least is None and claim.at_most is None:
+        yield path, "expects nothing; give 'located', 'at_least' or 'at_most'"

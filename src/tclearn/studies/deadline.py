@@ -1,0 +1,39 @@
+"""A deadline for termination, counted in timeouts after the network has healed.
+
+Under partial synchrony each faulty leader costs one timeout, and timeouts grow. A fixed time limit
+is therefore too short for large coalitions, and needlessly long for small ones.
+"""
+
+from collections.abc import Iterator
+from itertools import count, islice
+
+from tclearn.config.faults import Crash, Partition
+from tclearn.simulation.adversaries.fault_model import faulty_hospitals
+from tclearn.simulation.consensus_only.trial import Trial
+
+
+def deadline_us(trial: Trial, spare: int) -> int:
+    """When all slots must be decided: after a timeout for each faulty hospital, and some spare."""
+    healed_us, timeouts = _healed_us(trial), _timeouts_us(trial)
+    start_us = 0
+    while start_us < healed_us:  # timeouts have grown meanwhile, and the running one is lost
+        start_us += next(timeouts)
+    allowed = len(faulty_hospitals(trial.faults)) + spare
+    slot_us = trial.waits.proposal_us + trial.waits.verdict_us + sum(islice(timeouts, allowed))
+    return start_us + trial.slots * slot_us
+
+
+def _healed_us(trial: Trial) -> int:
+    """The latest of the stabilisation time, the ends of partitions, and recoveries."""
+    ends = [trial.network.gst_us]
+    ends += [each.heal_us for each in trial.faults if isinstance(each, Partition)]
+    ends += [each.recover_us for each in trial.faults if isinstance(each, Crash)]
+    return max(end or 0 for end in ends)
+
+
+def _timeouts_us(trial: Trial) -> Iterator[int]:
+    """SCP's timeouts grow linearly; all other protocols are granted PBFT's, which double."""
+    waits = trial.waits
+    if trial.protocol == "scp":
+        return count(waits.ballot_us, waits.ballot_us)
+    return (min(waits.view_us << view, waits.view_cap_us) for view in count())

@@ -1,0 +1,79 @@
+"""Computes replications in worker processes on this machine."""
+
+from concurrent.futures import Future
+from concurrent.futures.process import BrokenProcessPool
+from typing import Final
+from weakref import WeakKeyDictionary
+
+from tclearn.osutil.workers import WorkerPool
+
+from ..cell import BatchResult, replications
+from ..task import Task
+from .engine import WorkersLost
+
+RESTARTS_MAX: Final = 5
+"""How often lost workers are replaced by new ones."""
+
+TASKS_PER_WORKER: Final = 2
+"""One that is computed, and one that waits."""
+
+
+class LocalEngine:
+    """A pool of processes, replaced as a whole when one of them is lost."""
+
+    def __init__(self, workers: int) -> None:
+        self._workers = workers
+        self._restarts = 0
+        self._pool = WorkerPool(self._workers)
+        self._pools: WeakKeyDictionary[Future[BatchResult], WorkerPool] = WeakKeyDictionary()
+
+    @property
+    def capacity(self) -> int:
+        """How many tasks are worth being in flight at once."""
+        return self._workers * TASKS_PER_WORKER
+
+    def submit(self, task: Task, first: int, count: int) -> "Future[BatchResult]":
+        """Begin to compute some replications.
+
+        Raises:
+            WorkersLost: Workers were lost too often.
+        """
+        while True:
+            try:
+                future = self._pool.submit(replications, task, first, count)
+            except (BrokenProcessPool, ValueError, OSError):
+                # A pool that breaks while it starts a worker closes the pipes that were for it.
+                self._replace(self._pool)
+                continue
+            self._pools[future] = self._pool
+            return future
+
+    def survives(self, failed: "Future[BatchResult]") -> bool:
+        """Whether a task failed because workers were lost, and may be submitted again.
+
+        Raises:
+            WorkersLost: They were lost too often.
+        """
+        pool = self._pools.pop(failed, None)
+        if not isinstance(failed.exception(), BrokenProcessPool):
+            return False
+        self._replace(pool)
+        return True
+
+    def close(self) -> None:
+        """End, at once."""
+        self._pools.clear()
+        self._pool.close()
+
+    def _replace(self, broken: WorkerPool | None) -> None:
+        """Start new workers in place of a pool, unless that was done already."""
+        if broken is not self._pool:
+            return
+        self._restarts += 1
+        if self._restarts > RESTARTS_MAX:
+            raise WorkersLost(
+                f"worker processes were lost {self._restarts} times, perhaps for lack of memory; "
+                "use fewer with --workers"
+            )
+        self._pool.close()
+        self._pool = WorkerPool(self._workers)

@@ -1,0 +1,220 @@
+"""Estimates with intervals, and a summary of each measure, from a cell's replications."""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from math import inf, isfinite
+from statistics import fmean
+from typing import Any
+
+from tclearn.config.units import PPM
+
+from .family import Cell, Family, Question
+from .measures import MEASURES, SAFETY, upper_bound
+from .schema import PrecisionSection
+from .statistics import (
+    Interval,
+    highest_rate,
+    mean_interval,
+    paired_rates_interval,
+    quantile_interval,
+    rate_interval,
+    rate_sequence,
+)
+from .theory import theory_of
+
+Rows = Sequence[Mapping[str, Any]]
+"""The replications of a cell, in order."""
+
+NAMED_MAX = 3
+"""The most violations of a cell that are named; the cell has them all."""
+
+_STATUSES = ("held", "violated", "undecided")
+
+
+def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, dict[str, Any]]:
+    """Return every measure of a cell.
+
+    Of a status: its counts, and the interval of how often it is held. Of a number: mean, interval
+    and quantiles.
+
+    A number that is missing in a replication counts in none of them but as infinite in the
+    quantiles: what never came is late.
+    """
+    found: dict[str, dict[str, Any]] = {}
+    for name in rows[0] if rows else ():
+        if name not in MEASURES:
+            continue
+        values = [row[name] for row in rows]
+        if MEASURES[name].kind == "status":
+            counts = {status: values.count(status) for status in _STATUSES}
+            held = rate_of(name, cell.question, counts["held"], len(values), sequential=sequential)
+            found[name] = {**counts, "low": held.low, "high": held.high}
+        else:
+            found[name] = _number(name, cell, values)
+    return found
+
+
+def violations_in(rows: Rows, question: Question) -> dict[str, dict[str, Any]]:
+    """Of each property of safety that was violated, or that is asked for: how often, and where.
+
+    `at_most` is the upper limit of the violation rate (Clopper and Pearson). Without a violation,
+    only distinct runs count.
+    """
+    found: dict[str, dict[str, Any]] = {}
+    for name in rows[0] if rows else ():
+        if name in SAFETY:
+            violated = [row["replication"] for row in rows if row[name] == "violated"]
+            if violated or name == question.of:
+                count = len(rows) if violated else distinct_runs(rows, name)
+                found[name] = {
+                    "count": len(violated),
+                    "replications": len(rows),
+                    "at_most": highest_rate(len(violated), count, question.confidence),
+                    "first": violated[:NAMED_MAX],
+                }
+    return found
+
+
+def distinct_runs(rows: Rows, of: str) -> int:
+    """How many runs differ in their outcomes or in their numbers of messages, bytes and events.
+
+    Times count for termination, which has a deadline, but not for safety.
+    """
+    ignored = {"replication", "seed", "adversary"}
+    ignored |= {key for row in rows[:1] for key in row if of in SAFETY and key.endswith("_us")}
+    return len({repr([row[key] for key in row if key not in ignored]) for row in rows})
+
+
+def stops_early(family: Family) -> bool:
+    """Whether the number of replications depends on what was seen in them."""
+    sequential = family.bisects and not family.question.breaks_once
+    return sequential or isinstance(family.replications, PrecisionSection)
+
+
+def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[str, Any]:
+    """Return what the question asks of a cell.
+
+    Args:
+        cell: The cell.
+        family: Its family.
+        rows: Its replications.
+        others: The same replications of the cell that it is compared with, for a difference.
+    """
+    question = cell.question
+    theory = None
+    interval: Interval | None
+    match question.kind:
+        case "rate" | "threshold":
+            hits = sum(row[question.of] == question.status for row in rows)
+            value: float | None = hits / len(rows) if rows else None
+            stops = stops_early(family)
+            interval = rate_of(question.of, question, hits, len(rows), sequential=stops)
+            theory = theory_of(cell)
+        case "mean":
+            numbers = _numbers(row[question.of] for row in rows)
+            return {
+                "of": question.of,
+                **mean_of(question.of, cell, numbers),
+                "theory": theory_of(cell),
+            }
+        case "difference":
+            value, interval = difference(question.of, cell, rows, others)
+        case _:
+            ordered = [inf if row[question.of] is None else row[question.of] for row in rows]
+            value, interval = quantile_interval(ordered, question.quantile, question.confidence)
+    return {"of": question.of, **_with_interval(value, interval), "theory": theory}
+
+
+def mean_of(of: str, cell: Cell, numbers: Sequence[float]) -> dict[str, Any]:
+    """Return the mean of a measure as `value`, with `low` and `high`."""
+    confidence = cell.question.confidence
+    interval = mean_interval(numbers, confidence, reuse=_reuse(of, cell), most=upper_bound(of))
+    return _with_interval(fmean(numbers) if numbers else None, interval)
+
+
+def _reuse(of: str, cell: Cell) -> float:
+    """Of a score: the rows that measure it per other row, if replications share one data set."""
+    data = cell.task.scenario.data
+    if MEASURES[of].unit != "ppm" or data.redraw:
+        return 0.0
+    on_test = of.startswith(("test_", "trigger_"))
+    measuring = data.test_fraction_ppm if on_test else data.global_fraction_ppm
+    return measuring / (PPM - measuring)
+
+
+def _with_interval(value: float | None, interval: Interval | None) -> dict[str, Any]:
+    return {
+        "value": _finite(value),
+        "low": None if interval is None else _finite(interval.low),
+        "high": None if interval is None else _finite(interval.high),
+    }
+
+
+def difference(
+    of: str, cell: Cell, rows: Rows, others: Rows
+) -> tuple[float | None, Interval | None]:
+    """A measure minus that of another cell, paired over the seeds that both cells have."""
+    question = cell.question
+    pairs = [(one[of], other[of]) for one, other in zip(rows, others, strict=False)]
+    if MEASURES[of].kind == "status":
+        table = Counter((one == question.status, other == question.status) for one, other in pairs)
+        only, missing = table[True, False], table[False, True]
+        both, neither = table[True, True], table[False, False]
+        found = paired_rates_interval(both, only, missing, neither, question.confidence)
+        return (only - missing) / len(pairs) if pairs else None, found
+    known = [one - other for one, other in pairs if one is not None and other is not None]
+    interval = mean_interval(known, question.confidence, reuse=_reuse(of, cell))
+    return fmean(known) if known else None, interval
+
+
+def rate_of(of: str, question: Question, hits: int, count: int, *, sequential: bool) -> Interval:
+    """Return the interval of a rate: the same wherever it is shown.
+
+    It is a confidence sequence, which is right whenever it stopped, if the replications stopped
+    early; else Clopper and Pearson's of what safety says, and for all others what the question
+    names.
+    """
+    if sequential:
+        return rate_sequence(hits, count, question.confidence)
+    if of in SAFETY or question.method == "clopper-pearson":
+        return rate_interval(hits, count, question.confidence, "clopper-pearson")
+    return rate_interval(hits, count, question.confidence, "wilson")
+
+
+def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[str, Any]:
+    """Return what is known of a cell; the arguments are those of `estimate`."""
+    result = {
+        "id": cell.id,
+        "axes": dict(cell.axes),
+        "replications": len(rows),
+        "estimate": estimate(cell, family, rows, others),
+        "measures": measures_in(rows, cell, sequential=stops_early(family)),
+        "violations": violations_in(rows, family.question),
+    }
+    if cell.question.kind == "mean" and cell.question.against:
+        result["difference"] = _with_interval(*difference(cell.question.of, cell, rows, others))
+    return result
+
+
+def _number(of: str, cell: Cell, values: Sequence[int | float | None]) -> dict[str, Any]:
+    numbers = _numbers(values)
+    mean = mean_of(of, cell, numbers)
+    late = sorted(inf if value is None else value for value in values)
+    return {
+        "mean": mean["value"],
+        "low": mean["low"],
+        "high": mean["high"],
+        "median": _finite(late[(len(late) + 1) // 2 - 1]),
+        "p95": _finite(late[-(-len(late) * 95 // 100) - 1]),
+        "min": min(numbers) if numbers else None,
+        "max": max(numbers) if numbers else None,
+        "count": len(numbers),
+    }
+
+
+def _numbers(values: Any) -> list[int | float]:
+    return [value for value in values if value is not None]
+
+
+def _finite(value: float | None) -> float | None:
+    return value if value is not None and isfinite(value) else None

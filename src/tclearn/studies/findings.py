@@ -1,0 +1,333 @@
+"""Compares a study's expectations with its results, in one sentence each."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from math import isclose
+from typing import Any, Final, Literal
+
+from tclearn.config.units import PPM
+from tclearn.formatting.humanize import percent_of_one, threshold_words
+
+from .axes import matches, named
+from .claims import Bound, Expectation, OtherCells, ThresholdClaim
+from .measures import MEASURES
+from .statistics import Interval
+
+SHOWN_MAX: Final = 3
+"""The most cells that a sentence names."""
+
+_UNIT_US: Final = 1_000_000
+
+Results = Mapping[str, Any]
+"""The content of ``results.json``, as far as it is known."""
+
+
+Paired = Callable[[str, Results, Results], Interval | None]
+"""The interval of a paired difference, from a measure and the axes of two cells."""
+
+
+def judged(
+    expected: Sequence[Expectation], results: Results, paired: Paired = lambda *_: None
+) -> list[dict[str, Any]]:
+    """Return what is expected, whether it is met, and what was found."""
+    return [_judged(each, results, paired) for each in expected]
+
+
+def _judged(expected: Expectation, results: Results, paired: Paired) -> dict[str, Any]:
+    if expected.rates is not None:
+        sentence, met, found = _of_rates(expected.where, results)
+    elif expected.means is not None:
+        sentence, met, found = _of_means(expected.where, results)
+    elif expected.thresholds is None:
+        sentence, met, found = _of_cells(expected, results, paired)
+    elif isinstance(expected.thresholds, ThresholdClaim):
+        sentence, met, found = _of_claim(expected.thresholds, results)
+    else:
+        sentence, met, found = _of_theory({}, results)
+    undecided = {"undecided": True} if met is None else {}
+    return {"expects": sentence, "met": bool(met), "found": found, **undecided}
+
+
+def is_refuted(results: Results) -> bool:
+    """Whether an expectation failed for another reason than an undecided threshold."""
+    return any(not (each["met"] or each.get("undecided")) for each in results["expectations"])
+
+
+_Judgement = tuple[str, bool | None, str]
+"""The expectation in words, whether it is met (None if undecided), and what was found."""
+
+
+def _of_theory(where: Mapping[str, Any], results: Results) -> _Judgement:
+    """Every located threshold is the theory's, wherever theory says something."""
+    sentence = f"every threshold{_where(where)} matches theory"
+    chosen = [each for each in results["thresholds"] if matches(each["axes"], where)]
+    compared = [each for each in chosen if each["theory_interval"] is not None]
+    apart = [each for each in compared if not each["agrees"]]
+    if not compared:
+        return sentence, False, "theory predicts none of them"
+    if apart and all(each["agrees"] is None for each in apart):
+        return sentence, None, f"{len(apart)} of {len(compared)} undecided, none differs"
+    if apart := [each for each in apart if each["agrees"] is False]:
+        shown = [
+            f"{_cell(each)}: {_located(each)}, in theory {threshold_words(each['theory_interval'])}"
+            for each in apart[:SHOWN_MAX]
+        ]
+        return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
+    found = f"{len(compared)} of {len(compared)} do"
+    if provisional := sum(bool(each.get("provisional")) for each in compared):
+        found += f", {provisional} of them provisionally"
+    silent = len(chosen) - len(compared)
+    return sentence, True, f"{found}; {silent} without a prediction" if silent else found
+
+
+_DOUBT: Final = 0.01
+"""The probability that correct rates are refused in any cell (union bound)."""
+
+
+def _of_rates(where: Mapping[str, Any], results: Results) -> _Judgement:
+    """No observed rate is too unlikely under theory's."""
+    return _of_estimates(
+        "rate", where, results, lambda cell, count: _chance(cell) >= _DOUBT / count
+    )
+
+
+def _of_means(where: Mapping[str, Any], results: Results) -> _Judgement:
+    def fits(cell: Results, _: int) -> bool:
+        found = cell["estimate"]
+        complete = cell["measures"][found["of"]]["count"] == cell["replications"]
+        return bool(complete) and isclose(found["value"], found["theory"], abs_tol=1e-9)
+
+    return _of_estimates("mean", where, results, fits)
+
+
+def _of_estimates(
+    what: str, where: Mapping[str, Any], results: Results, fits: Callable[[Results, int], bool]
+) -> _Judgement:
+    """Compare cells with theory; `fits` takes a cell, and how many are compared."""
+    sentence = f"every {what}{_where(where)} matches theory"
+    chosen = [each for each in results["cells"] if matches(each["axes"], where)]
+    compared = [each for each in chosen if each["estimate"]["theory"] is not None]
+    if not compared:
+        return sentence, False, "theory predicts none of them"
+    apart = [(_cell(each), each["estimate"]) for each in compared if not fits(each, len(compared))]
+    if apart:
+        shown = [
+            f"{cell}: {_value(it['value'], it['of'])}, in theory {_value(it['theory'], it['of'])}"
+            for cell, it in apart[:SHOWN_MAX]
+        ]
+        return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
+    found = f"{len(compared)} of {len(compared)} do"
+    silent = len(chosen) - len(compared)
+    return sentence, True, f"{found}; {silent} without a prediction" if silent else found
+
+
+def _chance(cell: Results) -> float:
+    """How likely replications are as far from theory's rate as these (exact test, two-sided)."""
+    from scipy.stats import binomtest
+
+    count, rate = cell["replications"], cell["estimate"]["theory"]
+    hits = round(cell["estimate"]["value"] * count)
+    if rate <= 0 or rate >= 1:
+        return float(hits == round(rate * count))
+    return float(binomtest(hits, count, rate).pvalue)
+
+
+def _of_claim(claim: ThresholdClaim, results: Results) -> _Judgement:
+    if claim.located == "theory":
+        return _of_theory(claim.where, results)
+    chosen = [each for each in results["thresholds"] if matches(each["axes"], claim.where)]
+    wanted, holds = _claimed(claim)
+    sentence = f"thresholds{_where(claim.where)}: {wanted}"
+    apart = [each for each in chosen if not (each["decided"] and holds(*each["interval"]))]
+    if not chosen:
+        return sentence, True, "there is none in this study"
+    if apart:
+        shown = [f"{_cell(each)}: {_located(each)}" for each in apart[:SHOWN_MAX]]
+        met = (
+            False if any(each["decided"] or _breaks_below(claim, each) for each in apart) else None
+        )
+        return sentence, met, f"{len(apart)} of {len(chosen)} not: {_more(shown, apart)}"
+    return sentence, True, _all([f"{_cell(each)}: {_located(each)}" for each in chosen])
+
+
+def _breaks_below(claim: ThresholdClaim, threshold: Results) -> bool:
+    """Whether the property broke with a number that the claim says it tolerates."""
+    broken = threshold["interval"][1]
+    least = claim.located if isinstance(claim.located, int) else claim.at_least
+    if broken is None or claim.located == "never":
+        return broken is not None
+    return least is not None and broken <= least
+
+
+def _claimed(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, int | None], bool]]:
+    """A claim in words, and as a test of the last tolerated and the first fatal number."""
+    words, tests = [], list[Callable[[int | None, int | None], bool]]()
+    if claim.located == "never":
+        words.append("no number of faulty hospitals breaks it")
+        tests.append(lambda held, broken: held is not None and broken is None)
+    elif isinstance(claim.located, int):
+        wanted = claim.located
+        words.append(f"it holds with {wanted} faulty hospitals and breaks with more")
+        tests.append(lambda held, broken: held == wanted and broken is not None)
+    if (least := claim.at_least) is not None:
+        words.append(f"it holds with at least {least} faulty hospitals")
+        tests.append(lambda held, _: held is not None and held >= least)
+    if (most := claim.at_most) is not None:
+        words.append(f"it breaks with at most {most + 1} faulty hospitals")
+        tests.append(lambda _, broken: broken is not None and broken <= most + 1)
+    return " and ".join(words), lambda held, broken: all(test(held, broken) for test in tests)
+
+
+def _of_cells(expected: Expectation, results: Results, paired: Paired) -> _Judgement:
+    chosen = [each for each in results["cells"] if matches(each["axes"], expected.where)]
+    of = expected.of or results["question"]["of"] or "the measure"
+    rests = f" ({expected.based_on}s)"
+    tests: list[tuple[str, Iterator[tuple[bool | None, str]]]] = []
+    if expected.at_least is not None:
+        words = f"at least {_value(_scaled(expected.at_least, of), of)}"
+        tests.append((words, _bounded(expected, results, chosen, "low")))
+    if expected.at_most is not None:
+        words = f"at most {_value(_scaled(expected.at_most, of), of)}"
+        tests.append((words, _bounded(expected, results, chosen, "high")))
+    for other, word in ((expected.less_than, "less"), (expected.more_than, "more")):
+        if other is not None:
+            by = "" if expected.by is None else f" by {_value(_scaled(expected.by, of), of)}"
+            words = f"{word} than{_where(other.where)}{by}"
+            side: Literal["less", "more"] = "less" if word == "less" else "more"
+            tests.append((words, _compared(expected, results, chosen, other, side, paired)))
+    sentence = f"{of}{_where(expected.where)}: {' and '.join(words for words, _ in tests)}{rests}"
+    if not chosen:
+        return sentence, True, "there is no such cell in this study"
+    outcomes = [outcome for _, test in tests for outcome in test]
+    apart = [found for met, found in outcomes if not met]
+    if apart:
+        return sentence, False, f"{len(apart)} not: {_more(apart[:SHOWN_MAX], apart)}"
+    shown = [found for _, found in outcomes]
+    if not shown:
+        return sentence, True, "there are no such cells in this study"
+    return sentence, True, _all(shown)
+
+
+def _bounded(
+    expected: Expectation, results: Results, chosen: Sequence[Results], side: str
+) -> Iterator[tuple[bool, str]]:
+    for cell in chosen:
+        found = _estimate(cell, expected.of, results)
+        end = found["value"] if expected.based_on == "estimate" else found[side]
+        if side == "low":
+            met = end is not None and end >= _scaled(expected.at_least, found["of"])
+        else:
+            met = end is not None and end <= _scaled(expected.at_most, found["of"])
+        yield met, f"{_cell(cell)}: {_words(found, expected.based_on)}"
+
+
+def _compared(
+    expected: Expectation,
+    results: Results,
+    chosen: Sequence[Results],
+    other: OtherCells,
+    side: Literal["less", "more"],
+    paired: Paired,
+) -> Iterator[tuple[bool, str]]:
+    """Compare each cell with those that differ from it as said, and in nothing else."""
+    for cell in chosen:
+        mine = _estimate(cell, expected.of, results)
+        for against in results["cells"]:
+            rest = {k: v for k, v in cell["axes"].items() if k not in other.where}
+            if against is cell or not matches(against["axes"], {**rest, **other.where}):
+                continue
+            theirs = _estimate(against, other.of or expected.of, results)
+            less, more = (mine, theirs) if side == "less" else (theirs, mine)
+            exact, of = expected.based_on == "estimate", mine["of"]
+            means = results["question"].get("kind") == "mean" and of == theirs["of"]
+            if means and not exact and (gap := paired(of, cell["axes"], against["axes"])):
+                least = -gap.high if side == "less" else gap.low
+                words = f"paired difference {_value(gap.low, of)} to {_value(gap.high, of)}"
+                yield least > 0 and least >= _scaled(expected.by, of), f"{_cell(cell)}: {words}"
+                continue
+            high, low = (less["value"], more["value"]) if exact else (less["high"], more["low"])
+            met = (
+                high is not None
+                and low is not None
+                and high < low
+                and low - high >= _scaled(expected.by, mine["of"])
+            )
+            words = f"{_words(mine, expected.based_on)} against {_words(theirs, expected.based_on)}"
+            yield met, f"{_cell(cell)}: {words}"
+
+
+def _estimate(cell: Results, of: str | None, results: Results) -> dict[str, Any]:
+    """A measure of a cell, with its interval: as asked, else the rate of held or the mean."""
+    estimate: dict[str, Any] = cell["estimate"]
+    if of is None or (of == estimate["of"] and MEASURES[of].kind == "number"):
+        return estimate
+    found = cell["measures"].get(of)
+    if found is None:
+        return {"of": of, "value": None, "low": None, "high": None}
+    if "mean" in found:
+        return {"of": of, "value": found["mean"], "low": found["low"], "high": found["high"]}
+    if of == estimate["of"] and results["question"]["is"] == "held":
+        return estimate
+    count = found["held"] + found["violated"] + found["undecided"]
+    value = found["held"] / count if count else None
+    return {"of": of, "value": value, "low": found["low"], "high": found["high"]}
+
+
+def _where(where: Mapping[str, Any]) -> str:
+    if not where:
+        return ""
+    words = {
+        axis: " or ".join(map(str, value)) if isinstance(value, tuple) else value
+        for axis, value in where.items()
+    }
+    return f" with {named(words)}"
+
+
+def _cell(result: Results) -> str:
+    return named(result["axes"]) or "the cell"
+
+
+def _located(threshold: Results) -> str:
+    if not threshold["decided"]:
+        return str(threshold["note"])
+    return threshold_words(threshold["interval"], provisional=bool(threshold.get("provisional")))
+
+
+def _scaled(bound: Bound | None, of: str) -> float:
+    """A bound in the unit of a measure: of scores it is a fraction, and they are millionths."""
+    measure = MEASURES.get(of)
+    in_ppm = measure is not None and measure.unit == "ppm"
+    return (bound or 0.0) * (PPM if in_ppm else 1)
+
+
+def _words(found: Mapping[str, Any], based_on: str) -> str:
+    of = found["of"]
+    if based_on == "estimate" or found["value"] is None:
+        return _value(found["value"], of)
+    if found["low"] is None and found["high"] is None:
+        return f"{_value(found['value'], of)}, without an interval (too few different values)"
+    return f"{_value(found['low'], of)} to {_value(found['high'], of)}"
+
+
+def _value(value: Bound | None, of: str | None) -> str:
+    """A value as people read it."""
+    if value is None:
+        return "none"
+    measure = MEASURES.get(of or "")
+    if measure is not None and measure.kind == "status":
+        return percent_of_one(value)
+    match "" if measure is None else measure.unit:
+        case "us":
+            return f"{value / _UNIT_US:.3f} s"
+        case "ppm":
+            return percent_of_one(value / _UNIT_US)
+        case unit:
+            return f"{value:g} {unit}".rstrip()
+
+
+def _all(found: Sequence[str]) -> str:
+    return found[0] if len(found) == 1 else f"{len(found)} of {len(found)}"
+
+
+def _more(shown: Sequence[str], found: Sequence[object]) -> str:
+    rest = len(found) - len(shown)
+    return "; ".join(shown) + (f"; and {rest} more" if rest else "")

@@ -1,0 +1,351 @@
+"""Builds a checked family of cells from one value of each axis."""
+
+from collections.abc import Mapping, Sequence
+from copy import deepcopy
+from dataclasses import replace
+from pathlib import Path as FilePath
+from typing import TYPE_CHECKING, Final
+
+from pydantic import ValidationError
+
+from tclearn.analysis.exploration.system import HOSPITALS_MAX
+from tclearn.config.checks import Path as YamlPath
+from tclearn.config.document import Document, anchor, put, report
+from tclearn.config.error_messages import sentences
+from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
+from tclearn.config.fields import Section
+from tclearn.config.load import FILES, check, code_of
+from tclearn.config.load import grammar as scenario_grammar
+from tclearn.config.plugins import sources_of
+from tclearn.config.scenario import Scenario
+from tclearn.config.yaml_loader import dotted
+from tclearn.fl.errors import FlError
+from tclearn.formatting.humanize import percent_of_one
+
+from .axes import Point, Setting, matches, named
+from .cell import SPLIT, filled, scenario_of
+from .claims import Label
+from .errors import StudyError
+from .family import Family, Question, fewest
+from .faulty_checks import breaks_in_faulty
+from .questions import question_of
+from .random_faults import Chance
+from .schema import (
+    OWN_KEYS,
+    CountRange,
+    FaultySection,
+    PrecisionSection,
+    QuestionSection,
+    Replications,
+    Study,
+    VerdictsSection,
+)
+from .source import StudyFile, grammar
+from .task import Task, replication_seed
+from .theory import family_theory, verdicts_hide_forks
+
+if TYPE_CHECKING:
+    from tclearn.config.data import Read
+
+_FILLED: Final = {"hospital": "hospital", "hospitals": "hospitals", "faulty": "faulty"}
+"""Keys of a fault that the study fills in."""
+
+
+class _Own(Section):
+    """The keys of the study itself that an axis may set."""
+
+    faulty: FaultySection | None = None
+    verdicts: VerdictsSection | None = None
+    question: QuestionSection = QuestionSection()
+
+
+class Combination:
+    """One value of each axis: what the cells of a family say, and where they say it."""
+
+    def __init__(self, file: StudyFile, points: Sequence[Point], read: "Read | None") -> None:
+        self._file = file
+        self._read = read
+        self._labels = {
+            axis.name: point.label for axis, point in zip(file.axes, points, strict=True)
+        }
+        below, above = file.document, ("scenario",)
+        self._scenario = Document(
+            below.file,
+            {"scenario": file.study.name, **deepcopy(dict(file.scenario))},
+            {path[1:]: line for path, line in below.lines.items() if path[:1] == above},
+            {path[1:]: place for path, place in below.overrides.items() if path[:1] == above},
+        )
+        self._own = Document(
+            below.file,
+            {key: deepcopy(below.tree[key]) for key in OWN_KEYS if key in below.tree},
+            dict(below.lines),
+            dict(below.overrides),
+        )
+        for setting in (each for point in points for each in point.settings):
+            self._set(setting)
+        anchor(self._scenario, FILES, file.folder)
+
+    def family(self, number: int) -> Family:
+        """Return the family.
+
+        Raises:
+            ScenarioError: Something in it is faulty.
+        """
+        try:
+            own = _Own.model_validate(self._own.tree)
+        except ValidationError as error:
+            raise self._fault(report(self._own, error, grammar())) from None
+        try:
+            scenario = check(self._scenario)
+            self._check_data(scenario)
+        except (ScenarioError, FlError) as error:
+            raise self._fault(str(error)) from None
+        self._check_learns(scenario)
+        try:
+            question = question_of(own.question, self._file)
+        except MisfitError as misfit:
+            raise self._own_fault(*misfit.args) from None
+        faulty = own.faulty or (FaultySection() if question.adversaries else None)
+        task = self._task(scenario, own, question)
+        for path, sentence in breaks_in_faulty(task, question):
+            raise self._own_fault(path, sentence)
+        family = Family(
+            number,
+            self._labels,
+            task,
+            None,
+            question,
+            _replications(self._file.study, self._labels),
+        )
+        if faulty is None:
+            return family
+        if task.chance is not None:
+            self._check_chance(faulty, family)
+            return family
+        if faulty.population is not None:
+            needs = "requires 'chance'; give one, or remove it"
+            raise self._own_fault(("faulty", "population"), needs)
+        family = replace(family, counts=self._counts(faulty, family))
+        self._check_faults(family)
+        if question.kind == "threshold" and not question.breaks_once:
+            self._check_decides(family)
+        return family
+
+    def _check_learns(self, scenario: Scenario) -> None:
+        """Check that a study of learning alone leaves out nothing that its scenario says."""
+        if self._file.study.fidelity != "learning":
+            return
+        from tclearn.simulation.coalition.fl_only import why_not
+
+        more = why_not(scenario)
+        if more is not None:
+            raise self._fault(f"{self._scenario.file}: {more}; use the fidelity 'full'")
+
+    def _check_data(self, scenario: Scenario) -> None:
+        if self._read is None:
+            return
+        from tclearn.config.data import check_data
+
+        try:
+            check_data(scenario, self._read)
+        except MisfitError as error:
+            raise ScenarioError(f"{self._scenario.place(error.args[0])}: {error}") from None
+
+    def _set(self, setting: Setting) -> None:
+        is_own = setting.path.partition(".")[0] in OWN_KEYS
+        place = f"{self._file.document.place(setting.origin)}: {dotted(setting.origin)}"
+        document = self._own if is_own else self._scenario
+        schema = grammar() if is_own else scenario_grammar()
+        try:
+            put(document, setting.path, deepcopy(setting.value), place, schema)
+        except ScenarioError as error:
+            raise self._fault(str(error)) from None
+
+    def _task(self, scenario: Scenario, own: _Own, question: Question) -> Task:
+        study = self._file.study
+        section = own.verdicts or VerdictsSection()
+        good_ppm, poisoned_ppm = section.good_ppm, section.poisoned_ppm
+        if study.calibration is not None:
+            good_ppm, poisoned_ppm = _calibrated(self._file, study.calibration)
+        faulty = own.faulty
+        stated = own.verdicts is not None or study.calibration is not None
+        count = _replications(study, self._labels)
+        most = count if isinstance(count, int) else count.at_most
+        return Task(
+            fidelity=study.fidelity,
+            scenario=scenario,
+            seed=study.seed,
+            fault=None if faulty is None or question.adversaries else dict(faulty.fault or {}),
+            placement="last" if faulty is None else faulty.placement,
+            good_ppm=good_ppm,
+            poisoned_ppm=poisoned_ppm,
+            budget=(question.budget or most) if question.adversaries else 0,
+            adversaries=_able(question.adversaries, len(scenario.hospitals)),
+            judged=section.asked if stated else not verdicts_hide_forks(scenario, question.of),
+            chance=None
+            if faulty is None or faulty.chance_ppm is None
+            else Chance(faulty.chance_ppm, faulty.population, faulty.by),
+            code=self._code(scenario, faulty, question),
+            spare_timeouts=own.question.spare_timeouts,
+            by=None if faulty is None else faulty.by,
+            corruption=None if faulty is None else faulty.corruption,
+            incentives=None if faulty is None else faulty.incentives,
+        )
+
+    def _code(
+        self, scenario: Scenario, faulty: FaultySection | None, question: Question
+    ) -> Mapping[str, bytes]:
+        """The files of Python that users wrote for the cells."""
+        said = {} if faulty is None else dict(faulty.fault or {})
+        attacks = [str(said[key]) for key in ("attack", "kind", "file") if key in said]
+        try:
+            return {**code_of(scenario), **sources_of([*attacks, *question.adversaries])}
+        except MisfitError as misfit:
+            path, sentence = misfit.args
+            raise self._fault(f"{self._scenario.place(path)}: {dotted(path)}: {sentence}") from None
+
+    def _counts(self, section: FaultySection, family: Family) -> tuple[int, ...]:
+        hospitals = family.size
+        match section.count:
+            case "all":
+                return tuple(range(hospitals))
+            case "theory":
+                return self._around_theory(family)
+            case CountRange(first=first, last=last, step=step):
+                counts = tuple(range(first, last + 1, step))
+            case tuple() as counts:
+                pass
+        path: YamlPath = ("faulty", "count")
+        if not counts:
+            raise self._own_fault(path, "expected 'to' to be at least 'from'")
+        if len(set(counts)) < len(counts):
+            raise self._own_fault(path, "a number is listed twice")
+        if max(counts) > hospitals:
+            found = f"found {max(counts)}"
+            raise self._own_fault(path, f"expected at most all {hospitals} hospitals, {found}")
+        return tuple(sorted(counts))
+
+    def _check_chance(self, section: FaultySection, family: Family) -> None:
+        """Check what draws faulty hospitals, and the fault of all of them."""
+        path: YamlPath = ("faulty",)
+        scenario = family.task.scenario
+        if section.count != "all":
+            raise self._own_fault((*path, "count"), "cannot be combined with 'chance'; remove one")
+        if family.question.kind == "threshold":
+            wanted = "a threshold is a number of faulty hospitals; give 'count', or ask for a rate"
+            raise self._own_fault((*path, "chance"), wanted)
+        size = section.population
+        if size is not None and section.by is not None:
+            raise self._own_fault((*path, "population"), "is drawn one by one; remove it or 'by'")
+        if size is not None and size < len(scenario.hospitals):
+            found = f"at least {len(scenario.hospitals)}, the hospitals, found {size}"
+            raise self._own_fault((*path, "population"), f"expected {found}")
+        self._check_faults(replace(family, counts=(1,)))
+
+    def _around_theory(self, family: Family) -> tuple[int, ...]:
+        """None, and the numbers between which theory has the threshold."""
+        located = family_theory(replace(family, counts=tuple(range(family.size))))
+        if located is None:
+            wanted = "expected numbers: theory has no prediction for this question"
+            raise self._own_fault(("faulty", "count"), wanted)
+        found = {0, *(each for each in (located.held, located.broken) if each is not None)}
+        return tuple(sorted(found))
+
+    def _check_faults(self, family: Family) -> None:
+        """Check the cells with the fewest and the most faulty hospitals."""
+        path: YamlPath = ("faulty", "fault")
+        fault = family.task.fault
+        if fault is None:
+            return  # a portfolio knows what it does
+        if not fault:
+            wanted = "missing; give the fault of each faulty hospital, such as '{kind: silence}'"
+            raise self._own_fault(path, wanted)
+        for key in _FILLED:
+            if key in fault:
+                raise self._own_fault((*path, key), "is filled in by the study; remove it")
+        if fault.get("kind") == SPLIT and family.task.placement != "last" and not family.task.by:
+            where: YamlPath = ("faulty", "placement")
+            raise self._own_fault(where, "a split finds its own hospitals; remove it")
+        scenario = family.task.scenario
+        for count in sorted({min(family.counts or ()), max(family.counts or ())} - {0}):
+            tree = deepcopy(self._scenario.tree)
+            before = tree.get("faults", [])
+            faults = [*before, *filled(fault, scenario.hospitals[:count])]  # type: ignore[misc]  # a list, as checked
+            try:
+                Scenario.model_validate({**tree, "faults": faults})
+            except ValidationError as error:
+                raise self._fault(self._report_fault(error, len(scenario.faults))) from None
+            try:
+                self._check_trial(family, count)
+            except (SimulationError, StudyError) as error:
+                raise self._own_fault(path, str(error)) from None
+
+    def _check_trial(self, family: Family, count: int) -> None:
+        cell = family.cell(count)
+        scenario = scenario_of(cell.task, replication_seed(cell.task.seed, 0))
+        self._check_learns(scenario)
+        if cell.task.fidelity == "protocol":
+            from tclearn.simulation.consensus_only.trial import trial_of
+
+            trial_of(scenario)
+
+    def _report_fault(self, error: ValidationError, own_count: int) -> str:
+        """Word the errors of the faults that the study fills in, once each."""
+        lines: dict[str, None] = {}
+        for path, sentence in sentences(error, scenario_grammar()):
+            match path:
+                case ("faults", int(index), *below) if index >= own_count:
+                    where: YamlPath = ("faulty", "fault", *below)
+                    lines[f"{self._own.place(where)}: {dotted(where)}: {sentence}"] = None
+                case _:
+                    lines[f"{self._scenario.place(path)}: {dotted(path)}: {sentence}"] = None
+        return "\n".join(lines)
+
+    def _check_decides(self, family: Family) -> None:
+        """Check that so many replications can decide a probe at all."""
+        wanted = family.replications
+        if isinstance(wanted, PrecisionSection):
+            return
+        least = fewest(family.question.level, family.error)
+        if wanted < least:
+            document = self._file.document
+            raise self._fault(
+                f"{document.place(('replications',))}: replications: expected at least {least}, "
+                f"without which no probe of a threshold is decided with a confidence of "
+                f"{percent_of_one(family.question.confidence)}, found {wanted}"
+            )
+
+    def _own_fault(self, path: YamlPath, sentence: str) -> ScenarioError:
+        return self._fault(f"{self._own.place(path)}: {dotted(path)}: {sentence}")
+
+    def _fault(self, sentences_: str) -> ScenarioError:
+        """Say in which cell something is faulty, if there is more than one."""
+        if not self._labels:
+            return StudyError(sentences_)
+        cell = f" (with {named(self._labels)})"
+        return StudyError("\n".join(line + cell for line in sentences_.splitlines()))
+
+
+def _able(adversaries: tuple[str, ...], hospitals: int) -> tuple[str, ...]:
+    """Those who can attack so many hospitals: the exploration is for small coalitions."""
+    small = hospitals <= HOSPITALS_MAX
+    return tuple(each for each in adversaries if small or each != "exploration")
+
+
+def _replications(study: Study, labels: Mapping[str, Label]) -> Replications:
+    """The number of replications of these cells, by the last matching entry."""
+    for each in reversed(study.replications_where):
+        if matches(labels, each.where):
+            return each.count
+    return study.replications
+
+
+def _calibrated(study: StudyFile, file: str) -> tuple[int, int]:
+    from .calibration.result import load_calibration
+
+    try:
+        found = load_calibration(FilePath(file))
+    except StudyError as error:
+        path: YamlPath = ("calibration",)
+        raise StudyError(f"{study.document.place(path)}: calibration: {error}") from None
+    return found.good_ppm, found.poisoned_ppm

@@ -1,0 +1,77 @@
+"""The expectation of every study, whatever its question: safety within the fault bound.
+
+| property | guaranteed with fewer Byzantine hospitals than |
+|---|---|
+| accountability | any number |
+| agreement | split the others: 2T - n |
+| validity, consistency, chain | split the others, or are v-blocking for one: n - T + 1 |
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from tclearn.simulation.adversaries import expanded
+from tclearn.simulation.adversaries.fault_model import lying_hospitals
+
+from .bounds.quorums import quorums_of
+from .cell import scenario_of
+from .estimates import Rows
+from .family import Cell
+from .measures import SAFETY
+from .task import Task
+
+
+@dataclass(frozen=True, slots=True)
+class Breach:
+    """A violation that theory rules out."""
+
+    of: str
+    """The property."""
+    cell: str
+    """The id of the cell."""
+    replication: int
+    """The run in it."""
+    liars: int
+    """How many hospitals were Byzantine in that run."""
+
+
+def breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
+    """Yield the violations of a cell that lie within the fault bound."""
+    for row in rows:
+        # The guided search checks termination only where the protocol promises it.
+        for of in sorted(SAFETY | {"termination"} if "coverage" in row else SAFETY):
+            if row.get(of) == "violated":
+                liars = _liar_count(cell.task, row["seed"])
+                if _is_guaranteed(of, cell.task, liars):
+                    yield Breach(of, cell.id, row["replication"], liars)
+
+
+def unmet(found: Sequence[Breach]) -> Iterator[dict[str, Any]]:
+    """Yield an unmet expectation for each property that was breached."""
+    for of in sorted({each.of for each in found}):
+        runs = [each for each in found if each.of == of]
+        first = runs[0]
+        yield {
+            "expects": "evidence never convicts an honest hospital"
+            if of == "accountability"
+            else f"{of} holds within the fault bound",
+            "met": False,
+            "found": f"violated in {len(runs)} of the runs, first with {first.liars} Byzantine: "
+            f"--show {first.cell} {first.replication}",
+        }
+
+
+def _liar_count(task: Task, seed: int) -> int:
+    named = lying_hospitals(expanded(scenario_of(task, seed)).faults)
+    return len(named) + (task.faulty if task.adversaries else 0)
+
+
+def _is_guaranteed(of: str, task: Task, liars: int) -> bool:
+    if of == "accountability":
+        return True
+    if task.scenario.notices:
+        return False  # membership may change, and the bound with it
+    quorums = quorums_of(task.scenario)
+    unsplit = liars < (quorums.fewest_splitting or 0)
+    return unsplit and (of == "agreement" or liars < quorums.fewest_blocking)

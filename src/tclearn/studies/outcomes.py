@@ -1,0 +1,150 @@
+"""From the outcome of a run with training, cryptography and ledger to a row of measures."""
+
+from collections.abc import Iterable, Sequence
+from itertools import pairwise
+from math import isfinite
+
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.wire import Purpose
+from tclearn.simulation.coalition.evaluation import OnTest
+from tclearn.simulation.coalition.learning.update_log import UpdateOutcome, UpdateRow
+from tclearn.simulation.coalition.outcome import Outcome, RoundRow
+from tclearn.simulation.engine.payload import Work
+
+from .measures import Row, Value, stage_measure
+
+
+def measures_of_run(outcome: Outcome) -> Row:
+    """The measures of a run, in the order of `measures.MEASURES`."""
+    traffic = outcome.traffic.values()
+    times = [0, *(row.decided_us for row in outcome.rounds)]
+    scores = [
+        row.global_score
+        for row in outcome.rounds
+        if row.type is RecordType.ACCEPTED and row.global_score is not None
+    ]
+    statuses = {name.value: found.status.value for name, found in outcome.findings.items()}
+    return {
+        "agreement": statuses["agreement"],
+        "validity": statuses["validity"],
+        "termination": statuses["termination"],
+        "accountability": statuses["accountability"],
+        "messages": sum(each.message_count for each in traffic),
+        "bytes": sum(each.size_bytes for each in traffic),
+        "lost": sum(each.lost_count for each in traffic),
+        "chain": statuses["chain"],
+        "containment": statuses["containment"],
+        "first_score": outcome.first_score,
+        "final_score": outcome.final_score,
+        "best_score": max([outcome.first_score, *scores]),
+        "first_loss": _finite(outcome.first_loss),
+        "final_loss": _finite(outcome.final_loss),
+        "accepted": outcome.accepted_count,
+        "rejected": outcome.rejected_count,
+        **_on_test(outcome.on_test),
+        "epsilon": None
+        if outcome.privacy_loss is None
+        else max(outcome.privacy_loss.epsilon.values(), default=0.0),
+        **measures_of_updates(outcome),
+        "accused": len(outcome.accused),
+        "quarantined_honest": len(outcome.quarantined_honest),
+        "simulated_us": outcome.time_us,
+        "round_us": _mean(after - before for before, after in pairwise(times)),
+        "busy_us": sum(row.busy_us for row in outcome.instances),
+        "signatures": sum(row.signature_count for row in outcome.instances),
+        **{stage_measure(work): _spent(outcome, work) for work in Work},
+        "check_peer_us": _spent(outcome, Work.CHECK) // max(1, len(outcome.instances)),
+        **{stage_measure(freight): _spent(outcome, freight) for freight in Purpose},
+    }
+
+
+def _on_test(found: OnTest | None) -> Row:
+    """The measures on T; none without T."""
+    if found is None:
+        return dict.fromkeys(
+            (
+                "test_score",
+                "test_recall",
+                "trigger_rate",
+                *(f"test_{each}" for each in (*_WITHOUT, "gain")),
+            )
+        )
+    return {
+        "test_score": found.coalition,
+        "test_recall": min(found.recalls.values()),
+        "trigger_rate": found.triggered,
+        **{f"test_{each}": found.without[each] for each in _WITHOUT},
+        "test_gain": found.coalition - found.without["local_with_global"],
+    }
+
+
+_WITHOUT = ("global", "local", "local_with_global", "pooled")
+
+
+def _spent(outcome: Outcome, stage: Work | Purpose) -> int:
+    """The total of all hospitals for a stage: microseconds, or bytes sent."""
+    rows = [row for row in outcome.stages if row.stage is stage]
+    return sum(row.busy_us + row.sent.size_bytes for row in rows)
+
+
+def _mean(numbers: Iterable[int]) -> int | None:
+    """Rounded down; None of none."""
+    kept = list(numbers)
+    return sum(kept) // len(kept) if kept else None
+
+
+def _finite(number: float | None) -> float | None:
+    """A number as JSON knows numbers."""
+    return number if number is not None and isfinite(number) else None
+
+
+def measures_of_updates(outcome: Outcome) -> dict[str, Value]:
+    """The measures that come from the updates themselves, in the order of `measures.MEASURES`."""
+    honest = [row for row in outcome.updates if not row.origin.poisoned]
+    poisoned = [row for row in outcome.updates if row.origin.poisoned]
+    forged = [row for row in outcome.updates if row.origin.forged]
+    admitted = _fated(poisoned, UpdateOutcome.ACCEPTED)
+    began = min((row.slot for row in poisoned), default=None)
+    in_force = _in_force(outcome.rounds, outcome.first_score)
+    attacked = [score for slot, score in in_force if began is not None and slot >= began]
+    return {
+        "mean_score": sum(score for _, score in in_force) // len(in_force) if in_force else None,
+        "lowest_score": min(attacked, default=None),
+        "honest_count": len(honest),
+        "honest_rejected": _fated(honest, UpdateOutcome.REJECTED),
+        "false_alarm_rate": _fated(honest, UpdateOutcome.REJECTED) / len(honest)
+        if honest
+        else None,
+        "honest_left_out": _fated(honest, UpdateOutcome.LEFT_OUT),
+        "honest_over_bound": _over(honest),
+        "honest_over_rate": _over(honest) / len(honest) if honest else None,
+        "poisoned_count": len(poisoned),
+        "poisoned_accepted": admitted,
+        "detection_rate": 1 - admitted / len(poisoned) if poisoned else None,
+        "poisoned_over_bound": _over(poisoned),
+        "poisoned_over_rate": _over(poisoned) / len(poisoned) if poisoned else None,
+        "forged_updates": len(forged),
+        "forged_refused": sum(bool(row.refused_by) for row in forged),
+        "longest_honest": max(
+            (row.origin.norm for row in honest if isfinite(row.origin.norm)), default=None
+        ),
+    }
+
+
+def _fated(rows: Sequence[UpdateRow], fate: UpdateOutcome) -> int:
+    return sum(row.fate is fate for row in rows)
+
+
+def _over(rows: Sequence[UpdateRow]) -> int:
+    return sum(row.origin.over_bound for row in rows)
+
+
+def _in_force(rounds: Sequence[RoundRow], first_score: int) -> list[tuple[int, int]]:
+    """After each round of learning: its height, and the score on G of the model accepted last."""
+    score, found = first_score, []
+    for row in rounds:
+        if row.type is RecordType.ACCEPTED and row.global_score is not None:
+            score = row.global_score
+        if row.type in (RecordType.ACCEPTED, RecordType.REJECTED):
+            found.append((row.height, score))
+    return found

@@ -1,0 +1,145 @@
+"""The classical architecture: sources send their records to one learner, which trains on all."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from tclearn.config.errors import ScenarioError
+from tclearn.crypto.pki import Delivery, StepError
+from tclearn.fl.data import Samples
+from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.training.kernel import train
+from tclearn.fl.training.numerics import pin
+from tclearn.fl.validate import evaluate
+from tclearn.simulation.screening.people import People
+from tclearn.simulation.screening.years import TRAINING
+
+from .six_steps import ClassicalStep, Parties
+
+SOURCES: Final = tuple(f"source-{number}" for number in range(1, 6))
+"""The data sources; tampering affects the last one."""
+
+_BATCH_ROWS: Final = 32
+
+
+@dataclass(frozen=True, slots=True)
+class StepResult:
+    """One of the six steps."""
+
+    step: ClassicalStep
+    """The step."""
+    size_bytes: int
+    """The bytes that it sent, summed over all sources."""
+    refusal: str | None
+    """The reason for rejecting a trial of tampering with this step; None if it went unnoticed."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClassicalRun:
+    """The result of the six steps."""
+
+    steps: tuple[StepResult, ...]
+    """The result of each step, in order."""
+    refused: str | None
+    """The rejections in the main run, if it was tampered with."""
+    test_score: int
+    """Accuracy of the learner's model on held-out records, in millionths."""
+    records: int
+    """Records at all sources."""
+    learner_reads: int
+    """Records that the learner decrypted."""
+    recorder_reads: int
+    """Records that an eavesdropper can decrypt today."""
+    recorder_reads_later: int
+    """The same once X25519 is broken."""
+
+
+def run_classical(
+    people: People, parties: Parties, seed: int, tampered: ClassicalStep | None = None
+) -> ClassicalRun:
+    """Send the records of a cohort to the learner, train, and try tampering with every step.
+
+    Raises:
+        ScenarioError: The cohort has fewer records than there are sources.
+    """
+    pin()
+    count, width = people.volunteers.features.shape
+    if count < len(SOURCES):
+        raise ScenarioError(f"expected records for {len(SOURCES)} sources, found {count}")
+    batches = _batches(people.volunteers)
+    wire, received, refused = _transfer(parties, batches, tampered)
+    samples, spec = _samples(received, width), ModelSpec("logistic", width, 2, ())
+    weights = train(spec, initial_weights(spec, seed), samples, TRAINING, seed)
+    model = to_bytes(weights)
+    sizes = _sizes(parties, wire, model)
+    trials = {step: _trial(parties, batches, model, step) for step in ClassicalStep}
+
+    def recorder_reads(*, breaks_x25519: bool) -> int:
+        read = (parties.eavesdrop(each, breaks_x25519=breaks_x25519) for each in wire)
+        return sum(len(_samples(each, width)) for each in read if each)
+
+    return ClassicalRun(
+        steps=tuple(StepResult(step, sizes[step], trials[step]) for step in ClassicalStep),
+        refused=trials[ClassicalStep.MODEL] if tampered is ClassicalStep.MODEL else refused,
+        test_score=evaluate(spec, weights, people.screened, "accuracy"),
+        records=count,
+        learner_reads=len(samples),
+        recorder_reads=recorder_reads(breaks_x25519=False),
+        recorder_reads_later=recorder_reads(breaks_x25519=True),
+    )
+
+
+def _transfer(
+    parties: Parties, batches: Mapping[str, Sequence[bytes]], tampered: ClassicalStep | None
+) -> tuple[list[Delivery], list[bytes], str | None]:
+    """Run steps I to V; return the deliveries, the accepted data, and the rejections."""
+    wire, received, refused = list[Delivery](), list[bytes](), None
+    for source, own in batches.items():
+        step = tampered if source == SOURCES[-1] else None
+        try:
+            wire.append(parties.send(source, own, step))
+            received += parties.receive(wire[-1], step)
+        except StepError as error:
+            refused = str(error)
+    return wire, received, refused
+
+
+def _trial(
+    parties: Parties, batches: Mapping[str, Sequence[bytes]], model: bytes, step: ClassicalStep
+) -> str | None:
+    """Run all steps for one source with one step tampered with; return the rejection, if any."""
+    try:
+        parties.receive(parties.send(SOURCES[-1], batches[SOURCES[-1]], step), step)
+        parties.publish(model, step)
+    except StepError as error:
+        return str(error)
+    return None
+
+
+def _sizes(parties: Parties, wire: Sequence[Delivery], model: bytes) -> dict[ClassicalStep, int]:
+    batches = [batch for each in wire for batch in each.batches]
+    signed = parties.publish(model, None)
+    return {
+        ClassicalStep.CERTIFICATE: len(parties.broadcast) * len(SOURCES),
+        ClassicalStep.SESSION_KEY: sum(len(each.wrapped_key) for each in wire),
+        ClassicalStep.BATCH: sum(len(each.sealed) for each in batches),
+        ClassicalStep.HASH: sum(len(each.digest) for each in batches),
+        ClassicalStep.SIGNATURE: sum(len(each.signature) for each in batches),
+        ClassicalStep.MODEL: len(signed.model + signed.digest + signed.signature),
+    }
+
+
+def _batches(samples: Samples) -> dict[str, list[bytes]]:
+    """The batches of each source. A record is its features and its label, as float32."""
+    records = np.column_stack([samples.features, samples.labels]).astype("<f4")
+    return {
+        source: [own[at : at + _BATCH_ROWS].tobytes() for at in range(0, len(own), _BATCH_ROWS)]
+        for source, own in zip(SOURCES, np.array_split(records, len(SOURCES)), strict=True)
+    }
+
+
+def _samples(batches: Iterable[bytes], width: int) -> Samples:
+    records = np.frombuffer(b"".join(batches), "<f4").reshape(-1, width + 1)
+    return Samples(records[:, :-1].astype(np.float32), records[:, -1].astype(np.int64))

@@ -1,0 +1,61 @@
+"""The appendix `observers`: the data that each party can read in each cell, and the cost."""
+
+from dataclasses import dataclass
+from functools import partial
+
+from tclearn.analysis.leakage.matrix import ObserverRow, matrix_of, tap_of
+from tclearn.analysis.leakage.members import most_updates_read
+from tclearn.analysis.replay.rerun import replayed
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.runs.inputs import RunInputs
+
+from ..cell import scenario_of
+from ..family import Cell
+from ..plan import StudyPlan
+from ..task import replication_seed
+from .appendix import Measurements
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ObservedCell:
+    """The first replication of a cell."""
+
+    label: str
+    """The values of its axes."""
+    listener: ObserverRow
+    """The data that an eavesdropper on the network can read."""
+    member_updates: int
+    """The most updates of other hospitals that one member reads."""
+    auditor: ObserverRow
+    """The data that the files reveal without a key."""
+    test_score: int | None
+    """The score on T, in millionths."""
+    round_us: int
+    """Simulated time per round."""
+    round_bytes: int
+    """Bytes sent per round."""
+
+
+def observe_cells(plan: StudyPlan, saved: Measurements) -> list[ObservedCell]:
+    """Repeat the first replication of every cell with a wiretap."""
+    cells = [cell for family in plan.families for cell in family.cells()]
+    saved.total = len(cells)
+    return [saved.get(f"cell-{each.id}", ObservedCell, partial(_observe, each)) for each in cells]
+
+
+def _observe(cell: Cell) -> ObservedCell:
+    scenario = scenario_of(cell.task, replication_seed(cell.task.seed, 0))
+    inputs = RunInputs(scenario, found(scenario))
+    tap = tap_of(inputs)
+    with replayed(inputs, lambda *_: None, follower=tap) as (directory, outcome):
+        listener, *_, auditor = matrix_of(tap, inputs, directory).rows
+        member_updates = most_updates_read(tap, inputs.coalition, directory)
+    return ObservedCell(
+        label=", ".join(map(str, cell.axes.values())),
+        listener=listener,
+        member_updates=member_updates,
+        auditor=auditor,
+        test_score=None if outcome.on_test is None else outcome.on_test.coalition,
+        round_us=outcome.time_us // scenario.rounds,
+        round_bytes=sum(each.size_bytes for each in outcome.traffic.values()) // scenario.rounds,
+    )

@@ -1,0 +1,120 @@
+"""ZKFL-PQ as published: a server checks the paper's proofs and averages the updates that pass."""
+
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Final
+
+import numpy as np
+import torch
+
+from tclearn.config.rng import stream
+from tclearn.fl.learning import learn
+from tclearn.fl.model import flatten, from_bytes, unflatten
+from tclearn.fl.validate import evaluate
+from tclearn.simulation.coalition.bootstrap import Coalition
+
+from .published_crypto import (
+    ENCRYPTED,
+    PROVEN,
+    Floats,
+    NormProof,
+    Proof,
+    encrypted_mean,
+    plaintext,
+)
+
+SIGMA: Final = 50
+"""Standard deviation of the noise that an attacker submits."""
+
+
+class Cheat(StrEnum):
+    """An attacker's way to get its noise past the proof."""
+
+    NONE = "proves its noise honestly (the paper's attacker)"
+    UNCOVERED = f"spares the {PROVEN} proven parameters"
+    OTHER_UPDATE = "attaches the proof of another update"
+    FORGED = "guesses the 8-bit challenge"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Experiment:
+    """The paper's experiment with one choice of its parameters."""
+
+    rounds: int
+    """Rounds of training."""
+    from_round: int
+    """The first round of the attack."""
+    attackers: int = 1
+    """The number of attackers."""
+    norm_bound: float = 5.0
+    """The paper's threshold tau."""
+
+    def attacking(self, hospital_count: int) -> range:
+        """The attackers: the second-last hospital, as in the paper, and those before it."""
+        return range(hospital_count - 1 - self.attackers, hospital_count - 1)
+
+
+@dataclass(slots=True)
+class ServerRun:
+    """The result of the published protocol."""
+
+    test_score: int = 0
+    """Accuracy on T, in millionths."""
+    poisoned: int = 0
+    """Poisoned updates submitted."""
+    detected: int = 0
+    """Those that were refused."""
+    honest: int = 0
+    """Honest updates submitted."""
+    false_alarms: int = 0
+    """Those that were refused."""
+    zeros: int = 0
+    """Encrypted parameters of honest updates that the encoding rounds to zero."""
+
+
+def run_published(coalition: Coalition, experiment: Experiment, cheat: Cheat) -> ServerRun:
+    """Run the published protocol on the data, model and training of a coalition."""
+    plan, sets = coalition.plan, [each.train for each in coalition.cohort.shares]
+    random, found = stream(plan.seed, "published"), ServerRun()
+    proofs = NormProof(experiment.norm_bound, random)
+    model = flatten(from_bytes(plan.model, coalition.first_model.file))
+    for number in range(1, experiment.rounds + 1):
+        base, keys = model.expand(len(sets), -1), random.integers(2**63, size=len(sets))
+        trained = learn(plan.model, base, sets, keys.astype(np.uint64), plan.training, "accuracy")
+        accepted = []
+        for index, update in enumerate(torch.nan_to_num(trained - base).double().numpy()):
+            if number >= experiment.from_round and index in experiment.attacking(len(sets)):
+                update, proof = _poisoned(len(update), cheat, proofs, random)
+                valid = proofs.verify(proof)
+                found.poisoned += 1
+                found.detected += not valid
+            else:
+                valid = proofs.verify(proofs.prove(update))
+                found.honest += 1
+                found.false_alarms += not valid
+                found.zeros += int((plaintext(update) == 0).sum())
+            if valid:
+                accepted.append(update)
+        if accepted:
+            mean = np.mean(accepted, axis=0)
+            mean[:ENCRYPTED] = encrypted_mean(accepted, random)
+            model = model + torch.from_numpy(mean).float()
+    weights = unflatten(plan.model, model)
+    found.test_score = evaluate(plan.model, weights, coalition.cohort.test_set, "accuracy")
+    return found
+
+
+def _poisoned(
+    length: int, cheat: Cheat, proofs: NormProof, random: np.random.Generator
+) -> tuple[Floats, Proof]:
+    noise = random.normal(0, SIGMA, length)
+    match cheat:
+        case Cheat.NONE:
+            return noise, proofs.prove(noise)
+        case Cheat.UNCOVERED:
+            noise[:PROVEN] = 0
+            return noise, proofs.prove(noise)
+        case Cheat.OTHER_UPDATE:
+            return noise, proofs.prove(np.zeros(length))
+        case Cheat.FORGED:
+            return noise, proofs.forge(noise)

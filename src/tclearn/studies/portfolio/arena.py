@@ -1,0 +1,79 @@
+"""The coalition under attack, and every choice of its Byzantine hospitals.
+
+Symmetric choices count once. Two hospitals are interchangeable if swapping them changes no quorum
+set, and neither is among the first leaders.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import islice, product
+
+import numpy as np
+
+from tclearn.analysis.exploration.system import interchangeable
+from tclearn.config.faults import twin_of
+from tclearn.consensus.quorums.sets import QuorumSets
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.consensus_only.phases import phases_of
+from tclearn.simulation.consensus_only.trial import Trial
+
+PLACEMENTS_MAX = 4096
+"""The limit on distinct placements of liars."""
+
+_LEADERS = 3
+"""The number of leaders that are distinguished; later ones are rarely reached."""
+
+
+@dataclass(frozen=True)
+class AttackContext:
+    """The inputs of an adversary."""
+
+    trial: Trial
+    """Without liars."""
+    faulty: int
+    """How many hospitals may lie."""
+
+    @property
+    def sets(self) -> QuorumSets:
+        """The quorum set of each hospital."""
+        return self.trial.quorum_sets
+
+    @property
+    def hospitals(self) -> tuple[NodeId, ...]:
+        """The hospitals, in the order in which they lead."""
+        return self.trial.hospitals
+
+    @cached_property
+    def phases(self) -> tuple[str, ...]:
+        """The names of the protocol's kinds of statement."""
+        return phases_of(self.trial)
+
+    @cached_property
+    def placements(self) -> Sequence[tuple[int, ...]]:
+        """How many liars each class of hospitals has: every way, up to symmetry."""
+        ways = product(*(range(min(len(each), self.faulty) + 1) for each in self.classes))
+        return tuple(islice((way for way in ways if sum(way) == self.faulty), PLACEMENTS_MAX))
+
+    @cached_property
+    def classes(self) -> Sequence[tuple[NodeId, ...]]:
+        """Hospitals that may be exchanged for each other."""
+        found: dict[tuple[int, int], list[NodeId]] = {}
+        for number, alike in enumerate(interchangeable(self.hospitals, self.sets)):
+            for index in alike:
+                found.setdefault((number, min(index, _LEADERS)), []).append(self.hospitals[index])
+        return tuple(tuple(members) for members in found.values())
+
+    def liars(self, turn: int, chance: np.random.Generator) -> tuple[NodeId, ...]:
+        """Choose the liars of a turn: each placement in rotation, at random within a class."""
+        way = self.placements[turn % len(self.placements)]
+        chosen = [
+            members[int(index)]
+            for members, count in zip(self.classes, way, strict=True)
+            for index in chance.permutation(len(members))[:count]
+        ]
+        return tuple(sorted(chosen))
+
+    def instances(self, twins: Sequence[NodeId]) -> tuple[str, ...]:
+        """Every hospital, and the twins of some."""
+        return (*self.hospitals, *map(twin_of, twins))

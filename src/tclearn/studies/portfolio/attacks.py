@@ -1,0 +1,86 @@
+"""The deterministic, numbered sequence of attacks, in which adversaries take turns."""
+
+import shlex
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from tclearn.config.rng import stream
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.consensus_only.run import run_events
+from tclearn.simulation.consensus_only.text import command
+from tclearn.simulation.consensus_only.trial import Trial, trial_of
+
+from ..replication import measured
+from ..task import Task, replication_seed
+from .arena import AttackContext
+from .exploring import GuidedAdversary, TwinsAdversary
+from .schemes import scheme_of
+
+_SEARCHES: Mapping[str, type[TwinsAdversary | GuidedAdversary]] = {
+    TwinsAdversary.name: TwinsAdversary,
+    GuidedAdversary.name: GuidedAdversary,
+}
+
+
+class Portfolio:
+    """The attacks of one cell."""
+
+    def __init__(self, task: Task) -> None:
+        self._task = task
+        self._arena = AttackContext(replace(trial_of(task.scenario), mode="bare"), task.faulty)
+        self._searches: dict[str, TwinsAdversary | GuidedAdversary] = {}
+
+    def row(self, index: int) -> Mapping[str, Any]:
+        """Carry an attack out: who attacked, and what came of it."""
+        name, turn = self._whose(index)
+        if name in _SEARCHES:
+            return {"adversary": name, **self._search(name).row(turn, self._seed(index))}
+        trial = self.trial(index)
+        # Event by event: a kernel that knows the outcome beforehand would find nothing.
+        return {"adversary": name, **measured(trial, run_events(trial))}
+
+    def trial(self, index: int) -> Trial:
+        """The trial of an attack, with all its faults."""
+        name, turn = self._whose(index)
+        seed = self._seed(index)
+        faults = scheme_of(name)(self._arena, turn, stream(seed, "attack"))
+        before = self._arena.trial
+        return replace(before, faults=(*before.faults, *faults), seed=seed)
+
+    def scenario(self, index: int) -> tuple[Scenario, str]:
+        """The scenario of an attack, and a line that says how to repeat it exactly."""
+        seed, scenario = self._seed(index), self._task.scenario
+        if self._whose(index)[0] in _SEARCHES:
+            how = f"Save this as a file, and: {self.repeat(index)}"
+            return scenario.model_copy(update={"seed": seed}), how
+        faults = self.trial(index).faults
+        changes = {"seed": seed, "faults": faults}
+        return scenario.model_copy(update=changes), f"As the study ran it: {self.repeat(index)}"
+
+    def repeat(self, index: int) -> str:
+        """The command that repeats an attack and prints what happened in it."""
+        name, turn = self._whose(index)
+        if name in _SEARCHES:
+            found = self._search(name).arguments(turn, self._seed(index))
+            return shlex.join(
+                ["tclearn", "explore", "FILE", *found, *["--allow-code"] * bool(self._task.code)]
+            )
+        return command(self.trial(index))
+
+    def _search(self, name: str) -> TwinsAdversary | GuidedAdversary:
+        if name not in self._searches:
+            self._searches[name] = _SEARCHES[name](self._task)
+        return self._searches[name]
+
+    def _whose(self, index: int) -> tuple[str, int]:
+        """The adversary of an attack, and its turn. Among others, the guided search has one."""
+        names = self._task.adversaries
+        if index < len(names):
+            return names[index], 0
+        others = [each for each in names if each != GuidedAdversary.name] or names
+        turn, who = divmod(index - len(names), len(others))
+        return others[who], turn + 1
+
+    def _seed(self, index: int) -> int:
+        return replication_seed(self._task.seed, index)

@@ -1,0 +1,157 @@
+"""The scheme of each adversary, as Byzantine and network faults of a scenario.
+
+Sources: Bano et al., Twins: BFT Systems Made Robust (OPODIS 2021); Winter et al., Randomized
+Testing of Byzantine Fault Tolerant Algorithms (ByzzFuzz, OOPSLA 2023): rounds in which messages are
+lost across a cut, and rounds in which those of liars are changed.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import lru_cache
+from itertools import pairwise
+from typing import Any, Final, TypeAlias
+
+import numpy as np
+from pydantic import TypeAdapter
+
+from tclearn.config.faults import Fault, Partition
+from tclearn.config.plugin_refs import is_own
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.adversaries.expansion import carried_out, plan_split
+from tclearn.simulation.adversaries.splitting import SEARCH_MAX, minimal_splittings
+
+from .arena import AttackContext
+
+Scheme: TypeAlias = Callable[[AttackContext, int, np.random.Generator], tuple[Fault, ...]]
+"""Makes an attack of an arena, the number of the turn, and chance."""
+
+_FAULTS: Final[TypeAdapter[tuple[Fault, ...]]] = TypeAdapter(tuple[Fault, ...])
+
+_CUTS_MAX: Final = 4
+"""The most cuts that follow each other."""
+
+_LONGEST_MS: Final = 4000
+"""How long a cut may last: longer than the first timeouts of every protocol."""
+
+
+def split(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+    """Every minimal set of liars that splits the others; with too few, the most they can do.
+
+    Each split is permanent once. After that it heals at a random time, and may drop messages.
+    """
+    deletion = arena.trial.protocol == "scp"
+    sets = tuple(sorted(arena.sets.items()))
+    known = _splits(sets, arena.faulty, deletion)
+    if not known:
+        return twins(arena, turn, chance)
+    faults = known[turn % len(known)]
+    if turn < len(known):
+        return faults
+    healing = {
+        "heal_us": 1000 * int(chance.integers(1, _LONGEST_MS)),
+        "drop": chance.random() < 0.3,
+    }
+    return tuple(e.model_copy(update=healing) if isinstance(e, Partition) else e for e in faults)
+
+
+@lru_cache(maxsize=8)
+def _splits(
+    sets: tuple[tuple[NodeId, QuorumSet], ...], faulty: int, deletion: bool
+) -> Sequence[tuple[Fault, ...]]:
+    """The attacks of all splitting sets of so many liars, or of one that would take more."""
+    trusted = dict(sets)
+    if not faulty:
+        return ()
+    if len(set(trusted.values())) > 1 and len(trusted) <= SEARCH_MAX:
+        found = minimal_splittings(trusted, deletion=deletion)
+        few = [each for each in found if len(each.liars) <= faulty]
+        if few:
+            return [carried_out(each, trusted, None, deletion=deletion).faults for each in few]
+    return [plan_split(trusted, faulty, deletion=deletion).faults]
+
+
+def twins(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+    """Each liar runs twice, and the network is cut anew some times before it heals."""
+    liars = arena.liars(turn, chance)
+    said = [{"kind": "twin", "hospital": liar} for liar in liars]
+    return _faults([*said, *_cuts(arena.instances(liars), chance, drop=False)])
+
+
+def equivocation(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+    """Liars tell the halves of their peers different values, one kind of statement or all."""
+    liars = arena.liars(turn, chance)
+    kinds = ("statement", *arena.phases)
+    what = kinds[turn // max(1, len(arena.placements)) % len(kinds)]
+    said = [{"kind": "equivocate", "hospital": liar, "what": what} for liar in liars]
+    cuts = _cuts(arena.hospitals, chance, drop=False) if chance.random() < 0.5 else []
+    return _faults([*said, *cuts])
+
+
+def mutation(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+    """Some messages of liars differ in one field from what the protocol says."""
+    percent = (10, 30, 100)[int(chance.integers(3))]
+    said = _mutations(arena.liars(turn, chance), percent)
+    cuts = _cuts(arena.hospitals, chance, drop=False) if chance.random() < 0.5 else []
+    return _faults([*said, *cuts])
+
+
+def schedules(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+    """Messages are lost across one cut after the other, and those of liars are changed."""
+    liars = arena.liars(turn, chance)
+    said = _mutations(liars, int(chance.integers(1, 60)))
+    if chance.random() < 0.5:
+        said += [{"kind": "twin", "hospital": liar} for liar in liars]
+        return _faults([*said, *_cuts(arena.instances(liars), chance, drop=True)])
+    return _faults([*said, *_cuts(arena.hospitals, chance, drop=True)])
+
+
+def scheme_of(name: str) -> Scheme:
+    """The scheme of an adversary: one of `SCHEMES`, or liars who say what a user's file says."""
+    if not is_own(name):
+        return SCHEMES[name]
+
+    def own(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+        liars = arena.liars(turn, chance)
+        said = [{"kind": name, "hospital": liar} for liar in liars]
+        cuts = _cuts(arena.hospitals, chance, drop=False) if chance.random() < 0.5 else []
+        return _faults([*said, *cuts])
+
+    return own
+
+
+SCHEMES: Final[Mapping[str, Scheme]] = {
+    "split": split,
+    "twins": twins,
+    "equivocation": equivocation,
+    "mutation": mutation,
+    "schedules": schedules,
+}
+"""By the name of the adversary."""
+
+
+def _faults(said: Sequence[Mapping[str, Any]]) -> tuple[Fault, ...]:
+    return _FAULTS.validate_python(tuple(said))
+
+
+def _mutations(liars: Sequence[NodeId], percent: int) -> list[dict[str, Any]]:
+    return [{"kind": "mutate", "hospital": liar, "probability": f"{percent} %"} for liar in liars]
+
+
+def _cuts(
+    instances: Sequence[str], chance: np.random.Generator, *, drop: bool
+) -> list[dict[str, Any]]:
+    """One cut after the other, each with two sides; after the last one the network is whole."""
+    count = int(chance.integers(1, _CUTS_MAX + 1))
+    longest = _LONGEST_MS if chance.random() < 0.5 else _LONGEST_MS // 20
+    ends = np.cumsum([0, *chance.integers(1, longest, size=count)])
+    found = []
+    for start, end in pairwise(map(int, ends)):
+        sides = chance.integers(0, 2, size=len(instances))
+        groups = [
+            [each for each, side in zip(instances, sides, strict=True) if side == wanted]
+            for wanted in (0, 1)
+        ]
+        if all(groups):
+            cut = {"groups": groups, "start": f"{start} ms", "heal": f"{end} ms", "drop": drop}
+            found.append({"kind": "partition", **cut})
+    return found

@@ -1,0 +1,121 @@
+"""Random faults: independent, drawn from a larger population, or correlated by group.
+
+The number of faulty hospitals in a coalition drawn from a population is hypergeometric. With
+groups, the hospitals of one country or organisation fail together.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import product
+from math import comb, prod
+from typing import Final, TypeAlias
+
+from tclearn.config.rng import stream
+from tclearn.config.scenario import Scenario
+from tclearn.config.units import PPM
+from tclearn.crypto.keys.identity import NodeId
+
+UNITS_MAX: Final = 16
+"""The most groups whose failures are all counted."""
+
+Tags: TypeAlias = Mapping[str, Mapping[str, Sequence[NodeId]]]
+"""The hospitals of each value of each tag."""
+
+
+@dataclass(frozen=True, slots=True)
+class Chance:
+    """A model of random faults."""
+
+    ppm: int
+    """The probability of each fault, in millionths."""
+    population: int | None = None
+    """Of how many the hospitals are drawn, of whom that fraction is faulty; None if each is faulty
+    by itself."""
+    by: str | None = None
+    """The tag whose hospitals are faulty together; None if each is alone."""
+
+    @property
+    def faulty(self) -> int:
+        """How many of the population are faulty."""
+        return round((self.population or 0) * self.ppm / PPM)
+
+
+def drawn(chance: Chance, scenario: Scenario, seed: int) -> tuple[NodeId, ...]:
+    """Draw the faulty hospitals of a replication, in the order of their list."""
+    lots = stream(seed, "chance")
+    names = scenario.hospitals
+    if chance.population is not None:
+        good = chance.population - chance.faulty
+        count = int(lots.hypergeometric(chance.faulty, good, len(names)))
+        return tuple(names[index] for index in sorted(lots.permutation(len(names))[:count]))
+    groups = grouped(names, scenario.tags, chance.by)
+    fails = lots.random(len(groups)) < chance.ppm / PPM
+    found = {name for group, bad in zip(groups, fails, strict=True) if bad for name in group}
+    return tuple(name for name in names if name in found)
+
+
+def grouped(names: Sequence[NodeId], tags: Tags, by: str | None) -> Sequence[tuple[NodeId, ...]]:
+    """Hospitals that are faulty together; who has no such tag is alone."""
+    shared = [tuple(group) for group in tags[by].values()] if by is not None else []
+    tagged = {name for group in shared for name in group}
+    return (*shared, *((name,) for name in names if name not in tagged))
+
+
+def survival(
+    chance: Chance,
+    names: Sequence[NodeId],
+    tags: Tags,
+    survives: Callable[[frozenset[NodeId]], bool | None],
+    fraction: Callable[[int], float | None],
+) -> float | None:
+    """The exact chance that a property survives.
+
+    Args:
+        chance: How hospitals come to be faulty.
+        names: The hospitals.
+        tags: What they have in common.
+        survives: Whether it survives that these are faulty; None if that is not known.
+        fraction: Of all sets of so many hospitals, the part that it survives; None if not known.
+
+    Returns:
+        None where it cannot be counted.
+    """
+    weighed: Iterator[tuple[float, float | bool | None]]
+    if chance.by is None:
+        weighed = (
+            (each, fraction(count)) for count, each in enumerate(_counts(chance, len(names)))
+        )
+    else:
+        groups = grouped(names, tags, chance.by)
+        if len(groups) > UNITS_MAX:
+            return None
+        weighed = _together(groups, chance.ppm / PPM, survives)
+    total = 0.0
+    for weight, share in weighed:
+        if weight and share is None:
+            return None
+        total += weight * (share or 0.0)
+    return total
+
+
+def _counts(chance: Chance, count: int) -> Iterator[float]:
+    """The chance of 0, 1, 2 … faulty hospitals of so many."""
+    rate = chance.ppm / PPM
+    for faulty in range(count + 1):
+        if chance.population is None:
+            yield comb(count, faulty) * rate**faulty * (1 - rate) ** (count - faulty)
+        else:
+            good = chance.population - chance.faulty
+            ways = comb(chance.faulty, faulty) * comb(good, count - faulty)
+            yield ways / comb(chance.population, count)
+
+
+def _together(
+    groups: Sequence[tuple[NodeId, ...]],
+    rate: float,
+    survives: Callable[[frozenset[NodeId]], bool | None],
+) -> Iterator[tuple[float, bool | None]]:
+    for fails in product((False, True), repeat=len(groups)):
+        weight = prod(rate if bad else 1 - rate for bad in fails)
+        chosen = (name for group, bad in zip(groups, fails, strict=True) if bad for name in group)
+        yield weight, survives(frozenset(chosen))

@@ -1,0 +1,58 @@
+"""From a replication of a study to a run: the scenario that repeats it, with all its faults."""
+
+from pathlib import Path
+
+from tclearn.config.load import resolved_yaml
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.consensus_only.text import command
+
+from .axes import named
+from .cell import scenario_of, trial_at
+from .errors import StudyError
+from .family import Cell
+from .plan import plan
+from .source import parse
+from .store import STUDY_FILE
+from .task import replication_seed
+
+
+def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
+    """Return the scenario of one replication, and the command that repeats it exactly.
+
+    Raises:
+        StudyError: The directory holds no study, or the study has no such cell or replication.
+        ScenarioError: What it says of itself cannot be read.
+    """
+    cell = _cell(directory, cell_id)
+    if index < 0:
+        raise StudyError(f"--show {cell_id}: expected a replication from 0, found {index}")
+    scenario, repeat = _repeated(cell, index)
+    axes = f" ({named(cell.axes)})" if cell.axes else ""
+    return f"# Cell {cell.id}{axes}, replication {index}.\n# {repeat}\n{resolved_yaml(scenario)}"
+
+
+def _cell(directory: Path, cell_id: str) -> Cell:
+    path = directory / STUDY_FILE
+    if not path.is_file():
+        raise StudyError(f"{directory} contains no study; give the directory of one before --show")
+    planned = plan(parse(path.read_text("utf-8"), str(path), directory))
+    known = [cell for family in planned.families for cell in family.cells()]
+    found = next((cell for cell in known if cell.id == cell_id), None)
+    if found is None:
+        first, last = known[0].id, known[-1].id
+        raise StudyError(f"--show {cell_id}: no such cell; they are called {first} to {last}")
+    return found
+
+
+def _repeated(cell: Cell, index: int) -> tuple[Scenario, str]:
+    """The scenario of a replication, and how it is repeated."""
+    task = cell.task
+    seed = replication_seed(task.seed, index)
+    if task.adversaries:
+        from .portfolio.attacks import Portfolio
+
+        return Portfolio(task).scenario(index)
+    scenario = scenario_of(task, seed)
+    if task.fidelity != "protocol":
+        return scenario, "Save this as a file, and: tclearn run FILE"
+    return scenario, f"As the study ran it: {command(trial_at(task, scenario))}"

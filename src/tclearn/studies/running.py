@@ -1,0 +1,201 @@
+"""A study as a function, for the command and for Python.
+
+results = run_study(plan(load("two-thirds")), Path("studies/first"), workers=4)
+"""
+
+import json
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, contextmanager, suppress
+from dataclasses import asdict, dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+from tclearn.config.errors import shown
+from tclearn.config.permission import code_is_allowed
+from tclearn.formatting.shell import command_line, shell_word
+from tclearn.ledger.errors import StoreError
+from tclearn.osutil.directories import numbered
+
+from .cell import versions
+from .engines.choice import choose
+from .engines.engine import EngineName, WorkersLost
+from .errors import StudyError
+from .identity import differences, identity_of
+from .plan import StudyPlan
+from .results import StudyResults
+from .scheduler import Progress, carry_out
+from .source import parse, resolved, resolved_yaml
+from .store import (
+    RESULTS_FILE,
+    STUDY_FILE,
+    SUMMARY_FILE,
+    StudyDirectory,
+    as_json,
+    existing,
+    new_directory,
+)
+from .summary import summarise
+
+STUDIES_FOLDER = Path("studies")
+"""Where studies go unless ``--out`` says otherwise."""
+_TRANSIENT = (MemoryError, OSError, StoreError, WorkersLost)
+"""Failures after which resuming may succeed."""
+
+
+class StudyInterruptedError(StudyError):
+    """A study stopped on request. The message gives the command that resumes it."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StudyRecord:
+    """The content of ``study.json``, apart from the status."""
+
+    study: str
+    seed: int
+    identity: str
+    """A digest of everything that the results depend on."""
+    environment: dict[str, str]
+    """Library versions."""
+    started: str
+    """UTC, in ISO 8601."""
+    repeat: str
+    """The command that reproduces the study."""
+
+    def write(self, directory: StudyDirectory, status: str, **more: str) -> None:
+        """Replace ``study.json``."""
+        directory.write(SUMMARY_FILE, as_json({"status": status, **asdict(self), **more}))
+
+
+def run_study(
+    planned: StudyPlan,
+    out: Path | None = None,
+    *,
+    resume: bool = False,
+    engine: EngineName = "local",
+    workers: int | None = None,
+    scheduler: str | None = None,
+    progress: Progress | None = None,
+    stopped: Callable[[], bool] = lambda: False,
+    repeat: str = f"tclearn study {STUDY_FILE}",
+) -> StudyResults:
+    """Compute the missing replications of a study, and write its results.
+
+    Args:
+        planned: The study.
+        out: Its directory; by default a new one in `STUDIES_FOLDER`.
+        resume: Continue in a directory that holds the same study.
+        engine: Local processes, or Dask.
+        workers: The number of local processes; by default one per CPU.
+        scheduler: The address of a Dask scheduler.
+        progress: Notified of finished work.
+        stopped: Polled; the study stops as soon as it returns True.
+        repeat: The command that reproduces the study, for ``study.json`` and for messages.
+
+    Raises:
+        StudyInterruptedError: `stopped` returned True. Finished replications are kept.
+        StudyError: The directory holds another study, or a replication failed.
+        StoreError: The directory cannot be written, or another process is writing it.
+    """
+    StudyDirectory(out or STUDIES_FOLDER).check_writable()
+    study, identity = planned.study, identity_of(planned)
+    record = StudyRecord(
+        study=study.name,
+        seed=study.seed,
+        identity=identity,
+        environment=dict(versions(study.fidelity)),
+        started=datetime.now(UTC).isoformat(timespec="seconds"),
+        repeat=repeat,
+    )
+    with (
+        closing(choose(engine, workers, scheduler, study.fidelity)) as pool,
+        _resumed(out, planned, record)
+        if resume
+        else new_directory(out, STUDIES_FOLDER, study.name) as directory,
+    ):
+        directory.write(STUDY_FILE, resolved_yaml(planned.file).encode())
+        directory.keep_code({k: v for each in planned.families for k, v in each.task.code.items()})
+        with _status_recorded(directory, record) as advice:
+            if not carry_out(planned, directory, identity, pool, progress or Progress(), stopped):
+                raise StudyInterruptedError(advice)
+            results = as_json(summarise(planned, directory, identity))
+            directory.write(RESULTS_FILE, results)
+            directory.tidy()
+    return StudyResults(directory.path, json.loads(results))
+
+
+def study_command(source: str, overrides: Sequence[str], seed: object, **options: object) -> str:
+    """Return the command line of a study. Options that are None are left out."""
+    words = ["tclearn", "study", source]
+    settings = (("set", each) for each in overrides)
+    for name, value in (*options.items(), *settings, ("seed", seed)):
+        if value is not None:
+            words += [f"--{name}", str(value)]
+    return command_line([*words, "--allow-code"] if code_is_allowed() else words)
+
+
+@contextmanager
+def _status_recorded(directory: StudyDirectory, record: StudyRecord) -> Iterator[str]:
+    """Keep the status in ``study.json`` current; yield the advice on how to resume."""
+    advice = f"to resume: {record.repeat} --out {shell_word(str(directory.path))} --resume"
+    record.write(directory, "running")
+    try:
+        yield advice
+    except StudyInterruptedError:
+        record.write(directory, "interrupted")
+        raise
+    except Exception as error:
+        with suppress(StoreError):
+            record.write(directory, "failed", reason=str(error) or type(error).__name__)
+        if isinstance(error, _TRANSIENT):
+            error.add_note(f"finished work is saved; {advice}")
+        raise
+    record.write(directory, "finished")
+
+
+def _restart(out: Path | None, repeat: str) -> str:
+    """The command that starts the study in a free directory."""
+    if out is None:
+        return repeat
+    free = next(path for path in numbered(out) if not path.exists())
+    return f"{repeat} --out {shell_word(str(free))}"
+
+
+def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> StudyDirectory:
+    """Find and lock the directory that holds this study."""
+    refusal = None
+    for directory in existing(out, STUDIES_FOLDER, record.study):
+        stored = directory.summary()
+        if stored is None:
+            continue
+        if stored.get("identity") == record.identity:
+            directory.take()
+            return directory
+        refusal = refusal or (
+            f"{directory.path} contains results of "
+            f"{_difference(directory.path, stored, planned)}; they are kept; to start again: "
+            f"{_restart(out, record.repeat)}"
+        )
+    raise StudyError(
+        refusal
+        or (
+            f"{out or STUDIES_FOLDER / record.study} contains no study to resume; omit --resume "
+            "to start one"
+        )
+    )
+
+
+def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
+    """Describe the first difference between a stored study and this one."""
+    there, here = stored.get("environment"), versions(planned.study.fidelity)
+    for name, before, now in differences(there if isinstance(there, dict) else {}, here):
+        return f"another version: made with {name} {before}, and this is {now}"
+    with suppress(Exception):  # however that file is damaged, it is another study
+        tree = resolved(parse((path / STUDY_FILE).read_text("utf-8"), STUDY_FILE, path))
+        for name, before, now in differences(tree, resolved(planned.file)):
+            return f"another study: {name} is {_shown(before)} there, and {_shown(now)} here"
+    return "another study: one of its input files differs"
+
+
+def _shown(value: object) -> str:
+    return "absent" if value is None else shown(str(value))

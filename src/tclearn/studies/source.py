@@ -1,0 +1,241 @@
+"""Reads a study file into a checked ``Study``, and writes it out with all defaults.
+
+Errors have the same form as for scenario files. ``plan`` checks the scenario of each cell.
+"""
+
+from collections.abc import Mapping, Sequence
+from copy import deepcopy
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from tclearn.config.checks import Path as YamlPath
+from tclearn.config.document import Document, anchor, override, read_document, report, without_none
+from tclearn.config.errors import ScenarioError
+from tclearn.config.fields import kind_of
+from tclearn.config.library import (
+    SCENARIOS,
+    STUDIES,
+    STUDY_SCHEMA,
+    LibraryEntry,
+    entries,
+    is_shipped,
+    read_schema,
+)
+from tclearn.config.load import FILES, scenario_from
+from tclearn.config.load import resolved as resolved_scenario
+from tclearn.config.optional_proofs import has_optional_proofs
+from tclearn.config.plugin_refs import SUFFIX
+from tclearn.config.scenario import Scenario
+from tclearn.config.source import open_document
+from tclearn.config.yaml_loader import Tree, as_yaml, dotted
+
+from .axes import Axis, axes_of
+from .schema import SCENARIO_KEYS, Study
+
+CALIBRATION_SUFFIXES: Final = (".json", ".yaml")
+"""How the path of a calibration ends."""
+
+WHAT: Final = "study"
+
+_EXAMPLE: Final = "replications=5 or scenario.rounds=2"
+
+_OWNED: Final[Mapping[str, str]] = {
+    "scenario": "a study names its scenarios itself; remove it",
+    "seed": "the replications of a study have seeds of their own, derived from the study's; write "
+    "'seed' beside 'scenario', not in it",
+}
+"""Keys of a scenario that a study does not set."""
+
+_LEFT_OUT: Final = (*_OWNED, "description", "expect")
+"""Keys of a scenario that say nothing in a study."""
+
+_KINDS: Final = ("kind", "distribution")
+"""Discriminating keys: a mapping with another value of one of them replaces the old mapping."""
+
+
+@dataclass(frozen=True, slots=True)
+class StudyFile:
+    """A study as it was read."""
+
+    study: Study
+    """Its content."""
+    axes: tuple[Axis, ...]
+    """Its axes."""
+    scenario: Mapping[str, Any]
+    """The scenario of all cells: the base with its changes, and with absolute paths."""
+    document: Document
+    """The places of its keys."""
+    folder: Path
+    """The folder that its paths are relative to."""
+
+
+def load(source: str | Path, overrides: Sequence[str] = ()) -> StudyFile:
+    """Read a study file or a study of the library, with overrides such as ``replications=5``.
+
+    Raises:
+        ScenarioError: The file or an override is faulty; one sentence a line.
+    """
+    return study_from(open_document(source, WHAT), overrides)
+
+
+def parse(
+    text: str, name: str, folder: Path | None = None, overrides: Sequence[str] = ()
+) -> StudyFile:
+    """Like `load`, for YAML text that messages call `name`, with paths relative to `folder`."""
+    return study_from(read_document(text, name, WHAT, folder or Path()), overrides)
+
+
+def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
+    """Apply overrides to a document, make its paths absolute, and check it."""
+    folder = document.folder
+    given = [_of_study(each, document.tree.get("sweep")) for each in overrides]
+    override(document, given, grammar(), _EXAMPLE, _has_dots)
+    files = {("scenario", *path): suffixes for path, suffixes in FILES.items()}
+    anchor(document, {**files, **_ATTACKS}, folder)
+    anchor(document, {("calibration",): CALIBRATION_SUFFIXES}, folder)
+    written = deepcopy(document.tree.get("sweep"))
+    _anchor_sweep(document, folder)
+    try:
+        study = Study.model_validate(document.tree)
+    except ValidationError as error:
+        raise ScenarioError(report(document, error, grammar())) from None
+    _refuse_owned(document, study)
+    axes = axes_of(study.sweep, written if isinstance(written, dict) else None)
+    return StudyFile(study, axes, _scenario(document, study, folder), document, folder)
+
+
+def library() -> Sequence[LibraryEntry]:
+    """Return the studies that ship with tclearn, by name."""
+    return entries(STUDIES)
+
+
+def resolved(file: StudyFile) -> dict[str, Any]:
+    """Return a study as a file would contain it, with every default in its units.
+
+    A scenario that is complete by itself has all its defaults. One that the axes complete stays as
+    its author wrote it.
+    """
+    found: dict[str, Any] = without_none(file.study.model_dump(mode="json"))
+    found.pop("base", None)
+    try:
+        scenario = Scenario.model_validate({"scenario": file.study.name, **file.scenario})
+    except ValidationError:
+        found["scenario"] = deepcopy(dict(file.scenario))
+    else:
+        spelled = resolved_scenario(scenario)
+        found["scenario"] = {key: spelled[key] for key in spelled if key not in _LEFT_OUT}
+    return found
+
+
+def resolved_yaml(file: StudyFile) -> str:
+    """Write a study with every default spelled out; it loads back to an equal study."""
+    return as_yaml(resolved(file))
+
+
+@cache
+def grammar() -> dict[str, Any]:
+    """Return the shipped JSON Schema, which guides error messages and overrides."""
+    return read_schema(STUDY_SCHEMA)
+
+
+def _of_study(setting: str, sweep: object) -> str:
+    """Turn a setting of a scenario key into one for all cells, replacing an axis of it."""
+    key, equals, value = setting.partition("=")
+    key = key.strip()
+    first = key.partition(".")[0]
+    if first in Study.model_fields or first not in SCENARIO_KEYS:
+        return setting
+    if not isinstance(sweep, dict) or key not in sweep:
+        return f"scenario.{setting.lstrip()}"
+    return f"sweep.{key}{equals}{value if value.lstrip().startswith('[') else f'[{value}]'}"
+
+
+def _has_dots(path: YamlPath) -> bool:
+    """Whether keys are paths themselves: those of a sweep, of its variants, of a selection."""
+    in_sweep = path[:1] == ("sweep",) and len(path) in (1, 3)
+    return in_sweep or path[-1:] == ("where",)
+
+
+_ATTACKS: Final[dict[YamlPath, tuple[str, ...]]] = {
+    ("faulty", "fault", key): (SUFFIX,) for key in ("attack", "kind", "file")
+}
+_ATTACKS[("question", "adversaries", "*")] = (SUFFIX,)
+"""The keys at which a study names a user's attack."""
+
+
+def _anchor_sweep(document: Document, folder: Path) -> None:
+    """Make the paths of files absolute that axes set."""
+    sweep = document.tree.get("sweep")
+    for axis, points in sweep.items() if isinstance(sweep, dict) else ():
+        if isinstance(points, list):
+            places: list[tuple[YamlPath, str]] = [
+                (("sweep", axis, index), axis) for index in range(len(points))
+            ]
+        elif isinstance(points, dict):
+            places = [
+                (("sweep", axis, label, path), path)
+                for label, settings in points.items()
+                if isinstance(settings, dict)
+                for path in settings
+            ]
+        else:
+            continue
+        for place, path in places:
+            steps = tuple(path.split("."))
+            below = {
+                (*place, *pattern[len(steps) :]): suffixes
+                for pattern, suffixes in {**FILES, **_ATTACKS}.items()
+                if pattern[: len(steps)] == steps
+            }
+            anchor(document, below, folder)
+
+
+def _refuse_owned(document: Document, study: Study) -> None:
+    for key, sentence in _OWNED.items():
+        if key in study.scenario:
+            path: YamlPath = ("scenario", key)
+            raise ScenarioError(f"{document.place(path)}: {dotted(path)}: {sentence}")
+    for axis in axes_of(study.sweep):
+        for setting in (each for point in axis.points for each in point.settings):
+            first = setting.path.partition(".")[0]
+            if first in _OWNED:
+                place = document.place(setting.origin)
+                raise ScenarioError(f"{place}: {dotted(setting.origin)}: {_OWNED[first]}")
+
+
+def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
+    """Return the base with what the study changes in it."""
+    changes = deepcopy(dict(study.scenario))
+    if study.base is None:
+        return changes
+    is_name = is_shipped(study.base, SCENARIOS)
+    relative_to = Path() if document.set_on_command_line(("base",)) else folder
+    try:
+        named = open_document(study.base if is_name else relative_to / study.base)
+        optional = has_optional_proofs(named)
+        scenario_from(named)
+    except ScenarioError as error:
+        raise ScenarioError(f"{document.place(('base',))}: base: {error}") from None
+    base = named.tree
+    if optional:  # proofs rule out robust rules and the fidelity `learning`
+        base.pop("proof", None)
+    merged = _merged({key: base[key] for key in base if key not in _OWNED}, changes)
+    if not isinstance(merged, dict):
+        raise ScenarioError(f"{document.file}: scenario: expected keys, found {kind_of(merged)}")
+    return merged
+
+
+def _merged(below: Tree, above: Tree) -> Tree:
+    """Lay a tree over another: keys of both from above, unless they make it another kind."""
+    if not isinstance(below, dict) or not isinstance(above, dict):
+        return above
+    if any(key in above and above[key] != below.get(key) for key in _KINDS):
+        return above
+    found = dict(below)
+    for key, value in above.items():
+        found[key] = _merged(below[key], value) if key in below else value
+    return found

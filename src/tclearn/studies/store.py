@@ -1,0 +1,275 @@
+"""The directory of one study: results are durable, and only one process writes at a time.
+
+    study.json  study.yaml  inputs/  cells/<id>.jsonl  parts/<id>.jsonl  results.json  lock
+
+A cell's file is written atomically when the cell is done. Results of an unfinished cell are
+appended to its part, and a torn last line is dropped. The bytes of a cell depend only on the study
+and the versions. Only ``study.json`` records when and how they were computed.
+"""
+
+import fcntl
+import json
+import os
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from itertools import takewhile
+from pathlib import Path
+from typing import Any, Final, Self
+
+from tclearn.crypto.digest import sha256
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.storage.durability import FILE_MODE, open_regular
+from tclearn.osutil.directories import REMEDY, ResultDirectory, numbered
+
+from .cell import encoded
+from .errors import StudyError
+from .family import Cell
+from .task import replication_seed
+
+SUMMARY_FILE: Final = "study.json"
+"""The study's status, during and after its run."""
+STUDY_FILE: Final = "study.yaml"
+"""The effective study, every default spelled out."""
+RESULTS_FILE: Final = "results.json"
+"""The results."""
+CELLS_FOLDER: Final = "cells"
+"""A file for each cell that is done."""
+PARTS_FOLDER: Final = "parts"
+"""The finished replications of unfinished cells."""
+INPUTS_FOLDER: Final = "inputs"
+"""The Python files of users, as they ran."""
+LOCK_FILE: Final = "lock"
+"""Held by the process that writes."""
+CELL_SIZE_MAX: Final = 2**30
+"""The largest file of a cell, in bytes."""
+SUMMARY_SIZE_MAX: Final = 2**26
+"""The largest summary or results, in bytes."""
+
+
+class StudyDirectory(ResultDirectory):
+    """Paths of a study, and what is in them; made by one of the functions below."""
+
+    kind = "study"
+
+    def __init__(self, path: Path) -> None:
+        super().__init__(path)
+        self.cells = path / CELLS_FOLDER
+        """Cells that are done."""
+        self.parts = path / PARTS_FOLDER
+        """Cells that are not."""
+        self._lock = -1
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.release()
+
+    def take(self) -> None:
+        """Make the directory if it is not there, and hold it against other processes.
+
+        Raises:
+            StoreError: Another process holds it, or it cannot be made.
+        """
+        with self.writing():
+            self.cells.mkdir(parents=True, exist_ok=True)
+            self.parts.mkdir(exist_ok=True)
+            file = self.path / LOCK_FILE
+            self._lock = os.open(file, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, FILE_MODE)
+            try:
+                fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except OSError as error:
+                self.release()
+                if not isinstance(error, BlockingIOError):
+                    raise
+                raise StoreError(
+                    f"{self.path} is being written by another process; wait for it, or {REMEDY}"
+                ) from None
+
+    def release(self) -> None:
+        """Let other processes write it; safe to call again."""
+        if self._lock >= 0:
+            os.close(self._lock)
+            self._lock = -1
+
+    def occupied(self, entry: str) -> Exception:
+        """Return the error for a directory that is not empty."""
+        if (self.path / SUMMARY_FILE).exists():
+            return StudyError(
+                f"{self.path} contains a study; continue it with --resume, or {REMEDY}"
+            )
+        return StudyError(f"{self.path} contains other files ({entry}); {REMEDY}")
+
+    def keep_code(self, files: Mapping[str, bytes]) -> None:
+        """Keep the Python files of users by their names; of one name, with their digests before it.
+
+        Raises:
+            StoreError: They cannot be written.
+        """
+        names = Counter(Path(file).name for file in files)
+        for file, content in files.items():
+            name = Path(file).name
+            unique = name if names[name] == 1 else f"{sha256(content).hex()[:8]}-{name}"
+            self.write(f"{INPUTS_FOLDER}/{unique}", content)
+
+    def summary(self) -> dict[str, Any] | None:
+        """The study's status; None if the folder holds no study.
+
+        Raises:
+            StoreError: It cannot be read.
+        """
+        return read_json(self.path / SUMMARY_FILE)
+
+    def finish(self, cell: Cell, identity: str, lines: Sequence[bytes]) -> None:
+        """Write a cell that is done; its part is not needed any more.
+
+        Raises:
+            StoreError: It cannot be written.
+        """
+        self.write(f"{CELLS_FOLDER}/{cell.id}.jsonl", header(cell, identity) + b"".join(lines))
+        with suppress(OSError):
+            self._part(cell).unlink(missing_ok=True)
+
+    def keep(self, cell: Cell, identity: str, lines: Sequence[bytes]) -> None:
+        """Add replications to the part of a cell that is not done.
+
+        Raises:
+            StoreError: They cannot be written.
+        """
+        with self.writing(), self._part(cell).open("ab") as file:
+            first = b"" if file.tell() else header(cell, identity)
+            file.write(first + b"".join(lines))
+
+    def done(self, cell: Cell, identity: str) -> tuple[bytes, ...] | None:
+        """The lines of a cell that is done; None if it is not.
+
+        Raises:
+            StoreError: Its file is damaged.
+        """
+        path = self.cells / f"{cell.id}.jsonl"
+        data = _read(path)
+        if data is None:
+            return None
+        first, *lines = data.splitlines(keepends=True) or [b""]
+        sound = first == header(cell, identity)
+        if not sound or not all(_is_replica(cell, at, line) for at, line in enumerate(lines)):
+            raise StoreError(f"{path} is damaged; remove it, and --resume computes it again")
+        return tuple(lines)
+
+    def part(self, cell: Cell, identity: str) -> dict[int, bytes]:
+        """The finished lines of an unfinished cell, by replication.
+
+        A torn last line is removed from the file, so that nothing is appended to half a line.
+
+        Raises:
+            StoreError: It cannot be read or rewritten.
+        """
+        path = self._part(cell)
+        data = _read(path)
+        if data is None:
+            return {}
+        first, *rest = data.splitlines(keepends=True) or [b""]
+        found: dict[int, bytes] = {}
+        if first == header(cell, identity):
+            for line in rest:
+                index = _index(line)
+                if index is not None and _is_replica(cell, index, line):
+                    found[index] = line
+        whole = header(cell, identity) + b"".join(found.values())
+        if whole != data:
+            self.write(f"{PARTS_FOLDER}/{path.name}", whole)
+        return found
+
+    def tidy(self) -> None:
+        """Remove the folder of parts if nothing is in it."""
+        with suppress(OSError):
+            self.parts.rmdir()
+
+    def _part(self, cell: Cell) -> Path:
+        return self.parts / f"{cell.id}.jsonl"
+
+
+def header(cell: Cell, identity: str) -> bytes:
+    """Return the first line of a cell's file."""
+    return encoded(
+        {
+            "cell": cell.id,
+            "axes": dict(cell.axes),
+            "fidelity": cell.task.fidelity,
+            "identity": identity,
+        }
+    )
+
+
+def new_directory(out: Path | None, parent: Path, study: str) -> StudyDirectory:
+    """Create and lock the directory of a study: `out`, or the next free one in `parent`."""
+    directory = StudyDirectory(out) if out else StudyDirectory.next_free(parent / study)
+    directory.check_free()
+    directory.take()
+    return directory
+
+
+def existing(out: Path | None, parent: Path, study: str) -> Iterator[StudyDirectory]:
+    """Yield the directories in which a study may be resumed, the highest number first."""
+    paths = [out] if out else list(takewhile(Path.exists, numbered(parent / study)))
+    return map(StudyDirectory, reversed(paths))
+
+
+def read_json(path: Path) -> dict[str, Any] | None:
+    """Return an object from a file; None if there is no such file.
+
+    Raises:
+        StoreError: It cannot be read, or is none.
+    """
+    data = _read(path, SUMMARY_SIZE_MAX)
+    if data is None:
+        return None
+    try:
+        found = json.loads(data)
+    except (ValueError, RecursionError):
+        found = None
+    if not isinstance(found, dict):
+        raise StoreError(f"{path} is damaged: it is not a JSON object")
+    return found
+
+
+def as_json(value: Mapping[str, Any]) -> bytes:
+    """Return an object as a file for people, too."""
+    return (json.dumps(value, indent=2, allow_nan=False) + "\n").encode()
+
+
+def _read(path: Path, size_max: int = CELL_SIZE_MAX) -> bytes | None:
+    try:
+        with open_regular(path) as file:
+            data = file.read(size_max + 1)
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        raise StoreError(f"cannot read {path}: {error.strerror}") from None
+    if len(data) > size_max:
+        raise StoreError(f"{path}: expected at most {size_max} bytes, found more")
+    return data
+
+
+def _index(line: bytes) -> int | None:
+    row = _row(line)
+    index = None if row is None else row.get("replication")
+    return index if isinstance(index, int) and not isinstance(index, bool) else None
+
+
+def _is_replica(cell: Cell, index: int, line: bytes) -> bool:
+    row = _row(line)
+    if row is None or index < 0 or row.get("replication") != index:
+        return False
+    return row.get("seed") == replication_seed(cell.task.seed, index)
+
+
+def _row(line: bytes) -> dict[str, Any] | None:
+    if not line.endswith(b"\n"):
+        return None
+    try:
+        row = json.loads(line)
+    except (ValueError, RecursionError):
+        return None
+    return row if isinstance(row, dict) else None

@@ -1,0 +1,236 @@
+"""Brackets the number of faulty hospitals at which a property breaks."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from tclearn.formatting.humanize import plural
+
+from .errors import StudyError
+from .estimates import Rows, distinct_runs, rate_of, stops_early
+from .family import Cell, Family
+from .measures import SAFETY
+from .statistics import Decision, Located, bounds_of, highest_rate, runs_to_show
+from .stopping import decision, hits_in
+from .theory import family_theory, theory_of, verdicts_hide_forks
+
+TERMINATION_RATE: Final = 0.99
+"""Termination holds if the lower confidence limit of its rate is above this."""
+TERMINATION_RATE_LARGE: Final = 0.95
+"""The same for large coalitions, whose runs are slow."""
+SMALL_SIZE_MAX: Final = 16
+"""The most hospitals of a coalition that is not large."""
+LIMIT_SHOWN_MAX: Final = 0.1
+"""A wider limit of a failure rate is in the results, but is not printed."""
+
+
+@dataclass(frozen=True, slots=True)
+class Seen:
+    """The counts of one cell, for a threshold."""
+
+    hits: int
+    """Replications in which the property holds; where one failure decides, the failures."""
+    count: int
+    """All replications."""
+    first: int | None = None
+    """The first replication in which safety was violated."""
+    tried: Mapping[str, tuple[int, int]] = field(default_factory=dict)
+    """By adversary of a portfolio: its violations, and its attacks."""
+    distinct: int | None = None
+    """Where one failure decides: the replications that do not repeat another one."""
+    guided: Mapping[str, int] | None = None
+    """The coverage of the longest guided search among them."""
+
+    def highest_rate(self, confidence: float) -> float:
+        """The upper limit of the violation rate. A repeated run adds no evidence."""
+        count = self.count if self.hits or self.distinct is None else self.distinct
+        return highest_rate(self.hits, count, confidence)
+
+
+def seen(cell: Cell, rows: Rows) -> Seen:
+    """Count the replications of a cell."""
+    of = cell.question.of
+    violated = [row for row in rows if cell.question.fails(row[of])]
+    searches = [row["coverage"] for row in rows if "coverage" in row]
+    attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
+    found = Counter(row["adversary"] for row in violated if "adversary" in row)
+    return Seen(
+        hits=hits_in(rows, cell.question),
+        count=len(rows),
+        first=violated[0]["replication"] if violated else None,
+        tried={name: (found[name], count) for name, count in sorted(attacks.items())},
+        distinct=distinct_runs(rows, of) if cell.question.breaks_once else None,
+        guided=max(searches, key=lambda each: each["runs"], default=None),
+    )
+
+
+def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, Any]:
+    """Return where a property breaks, from probes by number of faulty hospitals."""
+    counts = family.counts or ()
+    known: dict[int, Decision] = {}
+    undecided = []
+    for faulty, probe in sorted(probes.items()):
+        found = decision(family, probe.hits, probe.count)
+        if found is None:
+            undecided.append(faulty)
+        else:
+            known[faulty] = found
+    bounds, note = _bounds(known, counts)
+    undecided = [each for each in undecided if _matters(each, bounds)]
+    if undecided:
+        note = f"not decided with {_listed(undecided)} faulty within the replications"
+    if family.question.breaks_once:
+        note = _failure_note(family, probes, bounds)
+    expected = family_theory(family)
+    agrees = None
+    if expected is not None and not undecided:
+        agrees = _agree(bounds, expected) or _missed_rare_failures(family, probes)
+    if (
+        agrees is False
+        and family.task.judged
+        and verdicts_hide_forks(family.task.scenario, family.question.of)
+    ):
+        note += "; verdicts count declared quorum sets only: set verdicts.asked to false"
+    decided = not undecided
+    located = bounds.held if bounds.broken is not None and decided else None
+    size = family.size
+    return {
+        "axes": dict(family.axes),
+        "of": family.question.of,
+        "hospitals": size,
+        "located": located,
+        "located_fraction": None if located is None else located / size,
+        "interval": [bounds.held, bounds.broken],
+        "theory": None if expected is None or expected.broken is None else expected.held,
+        "theory_interval": None if expected is None else [expected.held, expected.broken],
+        "agrees": agrees,
+        "decided": decided,
+        "provisional": _runs_lacking(family, probes, bounds.held),
+        "note": note,
+        "confidence": family.question.confidence,
+        "replications": sum(probe.count for probe in probes.values()),
+        "probes": [_probe(family, faulty, found) for faulty, found in sorted(probes.items())],
+        "tried": _all_tried(probes.values()),
+    }
+
+
+def _required_rate(family: Family) -> float:
+    is_small = len(family.task.scenario.hospitals) <= SMALL_SIZE_MAX
+    return TERMINATION_RATE if is_small else TERMINATION_RATE_LARGE
+
+
+def _runs_lacking(family: Family, probes: Mapping[int, Seen], held: int | None) -> str | None:
+    """Why termination is not shown to hold with `held` faulty hospitals, although no run failed."""
+    question = family.question
+    if not question.breaks_once or question.of in SAFETY or held is None:
+        return None
+    probe, rate = probes[held], _required_rate(family)
+    if probe.highest_rate(question.confidence) <= 1 - rate:
+        return None
+    needed = runs_to_show(rate, question.confidence)
+    advice = "set 'replications'" if probe.count < needed else "draw latencies at random"
+    return (
+        f"not shown to hold with {held} faulty: a rate of {rate * 100:.0f} % takes {needed} "
+        f"distinct runs, found {probe.distinct}; {advice}"
+    )
+
+
+def _probe(family: Family, faulty: int, found: Seen) -> dict[str, Any]:
+    question = family.question
+    held = found.count - found.hits if question.breaks_once else found.hits
+    interval = rate_of(question.of, question, held, found.count, sequential=stops_early(family))
+    probe = {
+        "faulty": faulty,
+        "held": held,
+        "replications": found.count,
+        "low": interval.low,
+        "high": interval.high,
+    }
+    if not question.breaks_once:
+        return probe
+    most = found.highest_rate(question.confidence)
+    return {
+        **probe,
+        "violations": found.hits,
+        "at_most": most,
+        "first": found.first,
+        "distinct": found.distinct,
+        "guided": found.guided,
+    }
+
+
+def _failure_note(family: Family, probes: Mapping[int, Seen], bounds: Located) -> str:
+    """The evidence on both sides of the first violation, and the option that shows it."""
+    words = []
+    if bounds.held is not None:
+        count = sum(probe.count for faulty, probe in probes.items() if faulty <= bounds.held)
+        last = probes[bounds.held]
+        limit = limit_words(last.highest_rate(family.question.confidence), last.distinct)
+        words.append(f"no violation in {count} runs, {limit} with {bounds.held} faulty")
+    if bounds.broken is not None:
+        cell, first = family.cell(bounds.broken).id, probes[bounds.broken].first
+        words.append(f"first violation: --show {cell} {first}")
+    return "; ".join(words)
+
+
+def limit_words(at_most: float, distinct: int | None) -> str:
+    """The upper limit of a failure rate; if it is too wide to tell anything, the reason."""
+    if at_most <= LIMIT_SHOWN_MAX or distinct is None:
+        return f"at most {at_most * 100:.2g} %"
+    return plural(distinct, "distinct run")
+
+
+def _all_tried(probes: Iterable[Seen]) -> dict[str, dict[str, int]]:
+    """By adversary of the portfolio: how many attacks there were, and how many violated it."""
+    found: dict[str, dict[str, int]] = {}
+    for probe in probes:
+        for name, (violations, count) in probe.tried.items():
+            before = found.setdefault(name, {"attacks": 0, "violations": 0})
+            before["attacks"] += count
+            before["violations"] += violations
+    return found
+
+
+def _bounds(known: Mapping[int, Decision], counts: Sequence[int]) -> tuple[Located, str]:
+    """The numbers between which the property breaks, and a note."""
+    try:
+        bounds = bounds_of(known)
+    except StudyError:
+        # With `search: every` a property may hold again; its first break counts.
+        broken = min(each for each, found in known.items() if found == "broken")
+        below = [each for each, found in known.items() if found == "held" and each < broken]
+        return Located(max(below, default=None), broken), "broken, and held again with more"
+    if bounds.broken is None and bounds.held == max(counts):
+        return bounds, f"never broken, with up to {max(counts)} faulty"
+    if bounds.held is None and bounds.broken == min(counts):
+        return bounds, f"broken already with {min(counts)} faulty"
+    return bounds, ""
+
+
+def _matters(undecided: int, bounds: Located) -> bool:
+    """Whether a threshold may lie at a number that was not decided: not beyond one that breaks."""
+    return bounds.broken is None or undecided < bounds.broken
+
+
+def _agree(found: Located, expected: Located) -> bool:
+    """Whether theory's threshold lies where the study's does: with steps, in between."""
+    held_below = found.held is None or (expected.held is not None and found.held <= expected.held)
+    if found.broken is None:
+        return held_below and expected.broken is None
+    return held_below and expected.broken is not None and expected.broken <= found.broken
+
+
+def _missed_rare_failures(family: Family, probes: Mapping[int, Seen]) -> bool:
+    """Whether each probe fits theory's rate, where only a few random placements fail."""
+    if not family.question.breaks_once:
+        return False
+    for faulty, probe in probes.items():
+        rate = theory_of(family.cell(faulty))
+        if rate is None or (rate == 1 if probe.hits else rate**probe.count < family.error):
+            return False
+    return True
+
+
+def _listed(numbers: Sequence[int]) -> str:
+    return " and ".join(map(str, numbers))

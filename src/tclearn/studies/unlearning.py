@@ -1,0 +1,175 @@
+"""What a final model still holds of withdrawn patients, against a model retrained without them.
+
+For each seed the scenario runs without unlearning, with it, and as if the same patients had
+withdrawn before round 1. One attack is tried on each final model. Differences are paired by seed.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from math import sqrt
+from statistics import fmean, stdev
+from typing import Final
+
+import numpy as np
+from scipy.stats import t as student
+
+from tclearn.config.errors import MisfitError
+from tclearn.config.faults import IgnoreConsent
+from tclearn.config.notices import Unlearn
+from tclearn.config.rng import stream_seed
+from tclearn.config.scenario import Scenario
+from tclearn.fl.data import Samples
+from tclearn.fl.data.timeline import NEVER, RecordSet, Timeline
+from tclearn.fl.membership_inference import attack_auc, patient_losses
+from tclearn.fl.model import from_bytes
+from tclearn.simulation.coalition.bootstrap import Coalition, found
+from tclearn.simulation.coalition.fl_only import learn, why_not
+from tclearn.simulation.coalition.learning.committed_data import CommittedData
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import MemoryRun
+
+CONFIDENCE: Final = 0.95
+POWER: Final = 0.8
+"""The probability with which the smallest detectable effect is found."""
+KEPT, UNLEARNED, RETRAINED = "not unlearned", "unlearned", "retrained"
+
+
+@dataclass(frozen=True, slots=True)
+class AttackExcess:
+    """How much higher the attack's AUC is than on the retrained model."""
+
+    mean: float
+    low: float
+    high: float
+    detectable: float
+    """The smallest excess that these seeds would show with probability `POWER`."""
+
+
+@dataclass(frozen=True, slots=True)
+class AttackedModel:
+    """Means over the seeds, for one way to arrive at the final model."""
+
+    test_score: int
+    """In millionths."""
+    auc: float
+    excess: AttackExcess | None
+    """None for the retrained model, and where all seeds gave the same difference."""
+
+
+@dataclass(frozen=True, slots=True)
+class UnlearningResult:
+    """The attack on each model."""
+
+    seeds: int
+    patients: int
+    """Withdrawn training patients, summed over the seeds."""
+    models: Mapping[str, AttackedModel]
+
+
+@dataclass(frozen=True, slots=True)
+class _Attacked:
+    test_score: int
+    auc: float
+    patients: int
+
+
+def measure_unlearning(
+    scenario: Scenario, seeds: int, progress: Callable[[str, int, int], None]
+) -> UnlearningResult:
+    """Attack the final models of a scenario, for at least two seeds.
+
+    Raises:
+        MisfitError: It has no withdrawn training patients, no T, or no classifier.
+    """
+    if scenario.validation.score == "return":
+        raise MisfitError(("validation", "score"), "the attack needs a classifier, not a policy")
+    results: dict[str, list[_Attacked]] = {}
+    for number in range(seeds):
+        progress("training and attacking", number, seeds)
+        seed = stream_seed(scenario.seed, "unlearning", number)
+        for name, attacked in _attacks(scenario.model_copy(update={"seed": seed})):
+            results.setdefault(name, []).append(attacked)
+    yardstick = results[RETRAINED]
+    models = {
+        name: AttackedModel(
+            round(fmean(each.test_score for each in runs)),
+            fmean(each.auc for each in runs),
+            excess_of([one.auc - other.auc for one, other in zip(runs, yardstick, strict=True)]),
+        )
+        for name, runs in results.items()
+    }
+    return UnlearningResult(seeds, sum(each.patients for each in yardstick), models)
+
+
+def excess_of(differences: Sequence[float]) -> AttackExcess | None:
+    """Student's interval of paired differences; None if they do not vary."""
+    mean, error = fmean(differences), stdev(differences) / sqrt(len(differences))
+    if not error:
+        return None
+    quantiles = (student.ppf(each, len(differences) - 1) for each in ((1 + CONFIDENCE) / 2, POWER))
+    reach, margin = (error * float(each) for each in quantiles)
+    return AttackExcess(mean, mean - reach, mean + reach, reach + margin)
+
+
+def _attacks(scenario: Scenario) -> Iterator[tuple[str, _Attacked]]:
+    coalition = found(scenario)
+    if coalition.data is None or not scenario.withdraw:
+        raise MisfitError(("withdraw",), "missing; add one such as [{patients: 10 %}]")
+    timeline = coalition.data.timeline
+    targets = _targets(timeline)
+    notices = tuple(each for each in scenario.notices if not isinstance(each, Unlearn))
+    kept = scenario.model_copy(update={"notices": notices})
+    yield KEPT, _attack(kept, coalition, *targets)
+    if notices != scenario.notices:
+        yield UNLEARNED, _attack(scenario, coalition, *targets)
+    faults = tuple(each for each in scenario.faults if not isinstance(each, IgnoreConsent))
+    data = CommittedData(_never_seen(timeline), scenario.hospitals, scenario.seed)
+    honest = kept.model_copy(update={"faults": faults})
+    yield RETRAINED, _attack(honest, replace(coalition, data=data), *targets)
+
+
+def _targets(timeline: Timeline) -> tuple[Sequence[Samples], Samples]:
+    """The rows that could be trained on before their withdrawal, and T of the same blocks."""
+    withdrawn, blocks = [], set()
+    for each in timeline.train:
+        rows = [
+            row
+            for row in np.flatnonzero((each.withdrawn_from > 1) & (each.withdrawn_from < NEVER))
+            # A later block is committed in one round, and trained on from the next.
+            if each.blocks[row] < timeline.available(max(1, int(each.withdrawn_from[row]) - 2))
+        ]
+        if rows:
+            withdrawn.append(each.samples.take(np.array(rows)))
+            blocks.update(each.blocks[rows].tolist())
+    if not withdrawn:
+        what = "with one of the seeds, no withdrawn patient was ever trained on"
+        raise MisfitError(("withdraw",), f"{what}; withdraw more patients, or later")
+    test = timeline.test_set
+    unseen = np.flatnonzero(np.isin(test.blocks, list(blocks)) & (test.withdrawn_from == NEVER))
+    if not len(unseen):
+        raise MisfitError(("data", "test_fraction"), "the attack needs unseen patients; raise it")
+    return withdrawn, test.samples.take(unseen)
+
+
+def _never_seen(timeline: Timeline) -> Timeline:
+    """The same timeline, had all withdrawals happened before round 1."""
+
+    def early(records: RecordSet) -> RecordSet:
+        return replace(records, withdrawn_from=np.where(records.withdrawn_from < NEVER, 1, NEVER))
+
+    train, local = tuple(map(early, timeline.train)), tuple(map(early, timeline.local))
+    return replace(timeline, train=train, local=local, global_set=early(timeline.global_set))
+
+
+def _attack(
+    scenario: Scenario, coalition: Coalition, withdrawn: Sequence[Samples], unseen: Samples
+) -> _Attacked:
+    if why_not(scenario) is None:
+        outcome = learn(scenario, coalition)
+    else:
+        outcome = simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
+    spec = coalition.plan.model
+    weights = from_bytes(spec, outcome.model)
+    members = np.concatenate([patient_losses(spec, weights, each) for each in withdrawn])
+    auc = attack_auc(members, patient_losses(spec, weights, unseen))
+    return _Attacked(outcome.on_test.coalition if outcome.on_test else 0, auc, len(members))
