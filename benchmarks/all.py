@@ -55,7 +55,7 @@ def command(words: str, checkout: Path) -> Figures:
 
 def unproven_quickstart(checkout: Path) -> Figures:
     """The quickstart as release 0.1.0 had it, so that both versions do the same work."""
-    keys = YAML(typ="safe").load(ROOT / "scenarios" / "scenario" / "library" / "quickstart.yaml")
+    keys = YAML(typ="safe").load(ROOT / "scenarios" / "quickstart.yaml")
     del keys["proof"]
     keys["faults"][0]["hospital"] = f"hospital-{keys['hospitals']}"
     with TemporaryDirectory() as folder:

@@ -98,8 +98,9 @@ def _run(name: str) -> None:
 
 def _sources_unnamed() -> AbstractContextManager[object]:
     """Let chains name no sources: by their digest, all others and the sizes of proofs vary."""
-    package = "tclearn.scenarios" if find_spec("tclearn.scenarios") else "scenarios"
-    return patch(f"{package}.scenario.provenance.sources", lambda: bytes(32))
+    old = not find_spec("tclearn.config")
+    package = "tclearn." + ("scenarios.scenario" if old else "config")
+    return patch(f"{package}.provenance.sources", lambda: bytes(32))
 
 
 def _say(file: str, *words: str) -> None:
@@ -180,6 +181,8 @@ def main() -> int:
     if Path(sys.modules["tclearn"].__file__ or "").resolve().is_relative_to(checkout):
         record(options.folder, options.only)
         return 0
+    if (checkout / "src").is_dir():
+        checkout /= "src"
     if os.environ.get("PYTHONPATH") == str(checkout):
         parser.error(f"{checkout} holds no package tclearn")
     words = [sys.executable, "-P", __file__, *sys.argv[1:]]

@@ -1,6 +1,1 @@
 """Functions over bytes: encoding, digests, signatures. Each heavy library has one importer."""
-
-if __name__ == "crypto":
-    from tclearn.old_names import find_again
-
-    find_again(__name__)

@@ -19,9 +19,8 @@ from typing import Any
 
 from ruamel.yaml import YAML
 
-from tclearn.config.provenance import digest_of_modules
+from tclearn.config.provenance import PACKAGES, digest_of_modules
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.old_names import PACKAGES
 from tclearn.studies.identity import differences
 from tclearn.studies.measures import BESIDE, MEASURES
 from tclearn.studies.source import parse, resolved
@@ -82,9 +81,10 @@ def commit_of(repository: Path, name: str, definition: str, sources: str) -> str
         listing = _git(repository, "ls-tree", "-rz", commit).decode().split("\0")[:-1]
         blobs = {line.partition("\t")[2]: line.split()[2] for line in listing}
         modules = (
-            (path, _sha256(repository, blob))
+            (module, _sha256(repository, blob))
             for path, blob in blobs.items()
-            if path.endswith(".py") and path.partition("/")[0] in PACKAGES
+            if path.endswith(".py")
+            and (module := path.removeprefix("src/tclearn/")).partition("/")[0] in PACKAGES
         )
         if not digest_of_modules(modules).hex().startswith(sources):
             continue

@@ -1,8 +1,8 @@
 """The base class of the messages between hospitals.
 
 A message describes itself to the network, the traffic meter, the cost model, the trace and the
-observers, so none of them lists the message types. It is defined here because `ledger.secure_aggregation` has
-messages, too.
+observers, so none of them lists the message types. It is defined here because
+`ledger.secure_aggregation` has messages, too.
 """
 
 from collections.abc import Mapping

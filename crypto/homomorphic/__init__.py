@@ -6,5 +6,3 @@ threshold    a public key whose secret nobody has; members open sums together
 negacyclic   products of polynomials, for `threshold`
 seal         the only importer of TenSEAL
 """
-
-__all__ = ["bfv", "ckks", "key_recovery", "negacyclic", "threshold"]

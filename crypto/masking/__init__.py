@@ -72,7 +72,6 @@ __all__ = [
     "deal",
     "derived",
     "drawn_pairs",
-    "field",
     "functional",
     "is_proven",
     "mask_of",

@@ -1,3 +1,1 @@
 """Aggregation of updates: the mean, which one attacker can move anywhere, and robust rules."""
-
-__all__ = ["mean", "rules"]

@@ -1,3 +1,1 @@
 """Treatment planning by reinforcement learning: patients, an environment and policies."""
-
-__all__ = ["baselines", "dosing", "patients", "policy"]

@@ -3,9 +3,9 @@
 A blob is written to a temporary file, flushed, made read-only and renamed, so that a name never
 refers to partial content. Blobs are only ever added.
 
-A store may be encrypted (`crypto.encrypted_file`), which a file named ``sealed`` indicates. The keys
-are stored next to it, the newest last, so a run can be passed on without them. New files use the
-key that their writer received last.
+A store may be encrypted (`crypto.encrypted_file`), which a file named ``sealed`` indicates. The
+keys are stored next to it, the newest last, so a run can be passed on without them. New files use
+the key that their writer received last.
 """
 
 import hashlib

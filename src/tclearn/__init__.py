@@ -248,12 +248,12 @@ def main() -> Never:
 
 
 def _check_links() -> None:
-    """Report a checkout whose symbolic links were written as plain files."""
-    if not Path(__file__).with_name("ledger").is_file():
+    """Report a checkout whose symbolic links are missing, or were written as plain files."""
+    if Path(__file__).with_name("ledger").is_dir():
         return
     sentence = (
-        f"{Path(__file__).parent} has lost its symbolic links; clone tclearn again with: "
-        "git clone -c core.symlinks=true"
+        f"{Path(__file__).parent} has lost its symbolic links; `make demo` restores them, and "
+        "`pip install .` needs none"
     )
     if Path(sys.argv[0]).name in ("tclearn", "-m"):  # the command prints no traceback
         sys.stderr.write(f"tclearn: {sentence}\n")

@@ -74,7 +74,7 @@ EQUIVALENT: Mapping[str, str] = {
     "ledger/audit/replica:_check_seal: self._settle(PENDING_COUNT_MAX)": (
         "bounds the memory; what is pending is settled at the end as well, in the same order"
     ),
-    "ledger/authority:_check_justified: [seal.node for seal in block.seal.verdicts "
+    "ledger/seal_verification:_check_justified: [seal.node for seal in block.seal.verdicts "
     "if seal.accept is not rejected and seal.candidate == judged and (seal.node in "
     "known.members.nodes)] without seal.node in known.members.nodes": (
         "who stands in no quorum set counts in none"
@@ -91,7 +91,7 @@ EQUIVALENT: Mapping[str, str] = {
         "the cases are whole runs whose files anybody can read: tests.core.test_attack_equivocation"
         " audits a replica without its files"
     ),
-    "ledger/audit/subject:subject_of: raise"
+    "ledger/audit/target:subject_of: raise"
     " StoreError(f'{path} is a link; give the replica itself: {path.resolve()}')": (
         "the cases are whole runs: test_a_link_does_not_stand_in_for_a_replica audits one replica"
     ),

@@ -48,18 +48,18 @@ FILES = (
             "candidates",
             "epochs",
             "state",
-            "standing",
+            "reputation",
             "models",
             "membership",
             "format/seal",
-            "authority",
+            "seal_verification",
         )
     ),
     *sorted(
         f"ledger/audit/{path.name}"
         for path in (ROOT / "ledger/audit").glob("*.py")
         # The first only groups findings; the others are no part of an audit.
-        if path.stem not in ("charges", "lone_record", "reference")
+        if path.stem not in ("attribution", "inclusion", "reference")
     ),
 )
 """The verifier."""
@@ -70,12 +70,12 @@ _CALLS = ("check", "_check", "add", "_add", "report", "_tear", "_settle", "appen
 _CHOSEN = (
     "ledger/format/codec",  # puts codecs together
     "ledger/format/block:files_of",  # for who appends, as is the next
-    "ledger/authority:violation_in",
+    "ledger/seal_verification:violation_in",
     # What counts towards a quarantine takes many blocks: tests.core.test_ledger_notice has them.
-    "ledger/standing:rejections_after",
-    "ledger/standing:left_out_after",
-    "ledger/standing:_left_out_of",
-    "ledger/standing:_refusers",
+    "ledger/reputation:rejections_after",
+    "ledger/reputation:left_out_after",
+    "ledger/reputation:_left_out_of",
+    "ledger/reputation:_refusers",
     "ledger/audit/coverage:cover",  # an anchor of replicas of unlike length: test_attack_coverage
     "ledger/audit/run:_recorded",  # evidence beside a first replica that cannot be read
 )
@@ -245,7 +245,7 @@ class Changed(MetaPathFinder, Loader):
 
     def __init__(self, file: str, code: Callable[[], str]) -> None:
         """Load a module, whose file is relative to the root, from other source."""
-        name = "tclearn." + file.removesuffix(".py").replace("/", ".")
+        name = "tclearn." + file.removeprefix("src/tclearn/").removesuffix(".py").replace("/", ".")
         self._package = name.endswith(".__init__")
         self._name = name.removesuffix(".__init__")
         self._file, self._code = file, code

@@ -96,13 +96,14 @@ def test_only_a_committed_study_with_committed_sources_is_kept(results, tmp_path
         return subprocess.run(command, cwd=tmp_path, check=True, capture_output=True, text=True)
 
     def sources(content):
-        return digest_of_modules([("scenarios/a.py", sha256(content))]).hex()[:16]
+        return digest_of_modules([("ledger/a.py", sha256(content))]).hex()[:16]
 
     (tmp_path / "scenarios/studies").mkdir(parents=True)
+    (tmp_path / "ledger").mkdir()
     (tmp_path / "scenarios/studies/rates.yaml").write_text(RATES, "utf-8")
     git("init")
     for content in ("old", "new"):
-        (tmp_path / "scenarios/a.py").write_text(content, "utf-8")
+        (tmp_path / "ledger/a.py").write_text(content, "utf-8")
         git("add", ".")
         git("commit", "--no-gpg-sign", "-m", content)
     first = git("rev-parse", "HEAD~").stdout[:12]

@@ -12,7 +12,7 @@ from pathlib import Path
 import hatchling
 import pytest
 
-from tclearn.old_names import PACKAGES
+from tclearn.config.provenance import PACKAGES
 from tests.places import ROOT
 from tests.product.program import environment
 

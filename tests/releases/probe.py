@@ -15,6 +15,7 @@ import tomllib
 from collections.abc import Callable, Iterator
 from contextlib import redirect_stdout
 from importlib import import_module
+from importlib.util import find_spec
 from io import StringIO
 from pathlib import Path
 from pkgutil import resolve_name
@@ -23,6 +24,8 @@ from typing import Any, NewType
 import typer
 
 COMMANDS = Path(__file__).with_name("commands.toml")
+_ORIGIN = Path(getattr(find_spec("tclearn"), "origin", "none"))
+CLI = "tclearn.cli" if _ORIGIN.with_name("cli").is_dir() else "scenarios.cli"
 VERDICT_KEYS = frozenset(
     {"verdict", "code", "culprits", "node", "chain_id", "chain_head", "core_hash", "root", "member"}
 )
@@ -176,7 +179,7 @@ def _call(words: list[str]) -> tuple[int, str]:
     sys.stderr.write(" ".join(sys.argv) + "\n")
     with redirect_stdout(StringIO()) as out:
         try:
-            import_module("scenarios.cli.main").main()
+            import_module(f"{CLI}.main").main()
         except SystemExit as end:
             if end.code == 70:
                 sys.exit("the release crashed: is one of its libraries missing?")
@@ -188,7 +191,7 @@ def main() -> None:
     """Run all commands, copy what the writers stored, and write what was seen as JSON."""
     stored, result, *imports = sys.argv[1:]
     groups = tomllib.loads(COMMANDS.read_text("utf-8"))
-    session = Session(import_module("scenarios.cli.app").app, _call)
+    session = Session(import_module(f"{CLI}.app").app, _call)
     seen = {"write": {line: {"status": session.run(line)["status"]} for line in groups["write"]}}
     shutil.copytree(".", stored)
     names = {*session.declared(), *stored_names(), *python_names(imports)}

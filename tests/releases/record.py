@@ -56,7 +56,11 @@ def public_imports(checkout: Path) -> list[str]:
         if path.suffix in (".md", ".py", ".ipynb") and not is_tool:
             for module, names in IMPORT.findall(path.read_text("utf-8")):
                 found |= {f"{module}:{name}" for name in re.findall(r"(?:^|[(,])\s*(\w+)", names)}
-    for path in (*checkout.glob("tclearn.py"), *checkout.glob("tclearn/*.py")):
+    for path in (
+        *checkout.glob("tclearn.py"),
+        *checkout.glob("tclearn/*.py"),
+        *checkout.glob("src/tclearn/*.py"),
+    ):
         module = "tclearn" if path.stem in ("tclearn", "__init__") else f"tclearn.{path.stem}"
         for listed in re.findall(r"__all__ = (\[.*?\])", path.read_text("utf-8"), re.DOTALL):
             found |= {f"{module}:{name}" for name in ast.literal_eval(listed)}
@@ -71,12 +75,17 @@ def record(commit: str, target: Path) -> None:
         git("clone", "--quiet", "--shared", "--no-checkout", ".", str(checkout))
         git("-C", str(checkout), "checkout", "--quiet", git("rev-parse", commit))
         write_inputs(work, checkout)
-        path = os.pathsep.join(filter(None, [str(checkout), os.environ.get("PYTHONPATH")]))
+        source = checkout / "src" if (checkout / "src").is_dir() else checkout
+        path = os.pathsep.join(filter(None, [str(source), os.environ.get("PYTHONPATH")]))
         words = [sys.executable, HERE / "probe.py", stored, result, *public_imports(checkout)]
         subprocess.run(words, cwd=work, env=os.environ | {"PYTHONPATH": path}, check=True)
         for library in checkout.glob("scenarios/**/library"):
             kind = "studies" if library.parent.name == "studies" else "scenarios"
             shutil.copytree(library, stored / "library" / kind)
+        if source != checkout:
+            folders = shutil.ignore_patterns("costs", "regions", "schema", "studies")
+            shutil.copytree(checkout / "scenarios", stored / "library/scenarios", ignore=folders)
+            shutil.copytree(checkout / "scenarios/studies", stored / "library/studies")
         shutil.copy(checkout / "tests" / "vectors" / "format.json", stored)
         seen, names = json.loads(result.read_bytes())
         target.mkdir(exist_ok=True)

@@ -9,11 +9,10 @@ from pathlib import Path
 import pytest
 
 from tclearn.config import provenance
-from tclearn.config.provenance import environment, sources
+from tclearn.config.provenance import PACKAGES, environment, sources
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import ForkEvidence, check_evidence
-from tclearn.old_names import PACKAGES
 from tests.system.engine import MADE_BY, run
 
 OTHERS = {

@@ -741,7 +741,7 @@ def test_a_scenario_is_not_changed_by_what_is_made_of_it() -> None:
 
 def test_importing_the_package_loads_no_heavy_library() -> None:
     loaded = subprocess.run(
-        [sys.executable, "-c", "import tclearn.scenarios, sys; print(*sys.modules)"],
+        [sys.executable, "-c", "import tclearn.config, sys; print(*sys.modules)"],
         cwd=ROOT,
         capture_output=True,
         check=True,

@@ -4,4 +4,4 @@ from .node import PbftNode
 from .rules import contradicts
 from .timeouts import VIEW_TIMER, PbftTimeouts
 
-__all__ = ["VIEW_TIMER", "PbftNode", "PbftTimeouts", "contradicts", "rules"]
+__all__ = ["VIEW_TIMER", "PbftNode", "PbftTimeouts", "contradicts"]

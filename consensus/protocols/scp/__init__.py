@@ -16,13 +16,4 @@ from .caches import forget_slots
 from .node import ScpNode
 from .timeouts import BALLOT_TIMER, NOMINATION_TIMER, ScpTimeouts
 
-__all__ = [
-    "BALLOT_TIMER",
-    "NOMINATION_TIMER",
-    "ScpNode",
-    "ScpTimeouts",
-    "forget_slots",
-    "leaders",
-    "order",
-    "timeouts",
-]
+__all__ = ["BALLOT_TIMER", "NOMINATION_TIMER", "ScpNode", "ScpTimeouts", "forget_slots"]

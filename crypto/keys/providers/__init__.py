@@ -1,3 +1,1 @@
 """The signature libraries, one module each; ``crypto.keys.signature`` chooses among them."""
-
-__all__ = ["choice", "interface", "liboqs"]

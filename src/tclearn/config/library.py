@@ -7,18 +7,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-_PACKAGE: Final = Path(__file__).parents[1]
+SCENARIOS: Final = Path(__file__).parents[1] / "library"
+"""The folder of the scenarios: `scenarios/` of the repository."""
 
-SCENARIOS: Final = _PACKAGE / "scenario" / "library"
-"""The folder of the scenarios."""
-
-STUDIES: Final = _PACKAGE / "studies" / "library"
+STUDIES: Final = SCENARIOS / "studies"
 """The folder of the studies."""
 
-SCENARIO_SCHEMA: Final = _PACKAGE / "scenario" / "scenario.schema.json"
+SCENARIO_SCHEMA: Final = SCENARIOS / "schema" / "scenario.schema.json"
 """The JSON Schema of scenario files, as `scenario.load.json_schema` gives it."""
 
-STUDY_SCHEMA: Final = _PACKAGE / "studies" / "study.schema.json"
+STUDY_SCHEMA: Final = SCENARIOS / "schema" / "study.schema.json"
 """That of study files, as `studies.schema.json_schema` gives it."""
 
 

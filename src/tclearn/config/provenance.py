@@ -14,10 +14,26 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import Digest, digest, sha256
-from tclearn.old_names import PACKAGES
 from tclearn.version import __version__
 
-_ROOT: Final = Path(__file__).parents[2]
+PACKAGES: Final = (
+    "analysis",
+    "api",
+    "cli",
+    "config",
+    "consensus",
+    "crypto",
+    "fl",
+    "formatting",
+    "ledger",
+    "osutil",
+    "reports",
+    "simulation",
+    "studies",
+)
+"""The packages whose modules `sources` covers."""
+
+_ROOT: Final = Path(__file__).parents[1]
 _DISTRIBUTIONS: Final = ("networkx", "numpy", "scipy", "simpy")
 
 

@@ -12,7 +12,7 @@ from typing import Final
 
 from ruamel.yaml import YAML
 
-PRESETS: Final = Path(__file__).parent / "regions"
+PRESETS: Final = Path(__file__).parents[1] / "library" / "regions"
 """The folder of the tables."""
 
 

@@ -8,5 +8,3 @@ twins       the twins search
 schedules   the coverage-guided and the systematic search
 searches    runs them within their limits
 """
-
-__all__ = ["findings", "limits", "schedules", "searches", "system", "twins"]

@@ -23,7 +23,7 @@ from ..groups import SCENARIO_GROUPS, STUDY_GROUPS, USES
 from ..options import SetOption, complete_scenarios, complete_studies
 
 _PACKAGE: Final = Path(version.__file__).resolve().parent
-EXAMPLES: Final = (_PACKAGE / "examples", _PACKAGE.parent / "examples")
+EXAMPLES: Final = (_PACKAGE / "examples", _PACKAGE.parents[1] / "examples")
 """The folder of examples in an installation, and in a checkout."""
 
 commands = typer.Typer()

@@ -81,10 +81,7 @@ __all__ = [
     "StatementKind",
     "Twin",
     "Within",
-    "base",
-    "equivocation",
     "hospital_of",
-    "mutation",
     "twin_of",
 ]
 

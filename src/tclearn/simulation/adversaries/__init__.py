@@ -8,12 +8,8 @@ __all__ = [
     "Interposer",
     "SplitPlan",
     "expanded",
-    "expansion",
-    "fault_model",
-    "interposer",
     "interposer_of",
     "lying_hospitals",
     "plan_split",
-    "splitting",
     "stopping_hospitals",
 ]

@@ -11,17 +11,3 @@
     learning     training, norm proofs, privacy noise, validation
     wire         messages, signatures, ciphertexts, blocks
 """
-
-__all__ = [
-    "aggregation",
-    "bootstrap",
-    "costs",
-    "evaluation",
-    "fl_only",
-    "hospital",
-    "keys",
-    "learning",
-    "outcome",
-    "run",
-    "wire",
-]

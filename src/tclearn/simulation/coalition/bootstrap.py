@@ -86,8 +86,8 @@ class Coalition:
     poisonings: Mapping[NodeId, tuple[Poisoning, ...]]
     """The attacks of the poisoning hospitals."""
     first_secrets: Mapping[NodeId, Digest]
-    """Each hospital's secret for its pairwise keys (`ledger.secure_aggregation.key_exchange`); empty if the
-    scenario needs none."""
+    """Each hospital's secret for its pairwise keys (`ledger.secure_aggregation.key_exchange`);
+    empty if the scenario needs none."""
     sum_keys: Mapping[NodeId, SumKeys]
     """Each hospital's keys for encrypted updates; empty if updates are not encrypted."""
     data: CommittedData | None = None

@@ -11,7 +11,7 @@ from tclearn.config.document import read_file
 from tclearn.config.errors import ScenarioError, shown
 from tclearn.config.yaml_loader import read_yaml
 
-PROFILES = Path(__file__).parent.parent / "costs"
+PROFILES = Path(__file__).parents[2] / "library" / "costs"
 """The profiles that come with the program."""
 DEFAULT = "default"
 """The profile that supplies missing keys."""

@@ -1,9 +1,9 @@
 """The interface between a host and its payload.
 
 A host runs one consensus node in simulated time. A *payload* is what is agreed about: models and a
-ledger (`simulation.coalition`), or digests alone (`simulation.consensus_only`). The host asks it; it
-answers with values, and with *effects*: what the host is to do, in order. A payload starts nothing
-by itself and knows no clock, no network and no other host.
+ledger (`simulation.coalition`), or digests alone (`simulation.consensus_only`). The host asks it;
+it answers with values, and with *effects*: what the host is to do, in order. A payload starts
+nothing by itself and knows no clock, no network and no other host.
 """
 
 from collections.abc import Mapping, Sequence

@@ -7,5 +7,3 @@
 Studies judge `consensus` against these bounds, so no module here uses it: a wrong quorum size there
 must not move the bound. Source: Mazières, The Stellar Consensus Protocol (2015), section 4.
 """
-
-__all__ = ["quorums"]

@@ -1,3 +1,1 @@
 """Measures acceptance rates in real training, for use in trials without training."""
-
-__all__ = ["measure", "result"]

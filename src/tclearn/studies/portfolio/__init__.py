@@ -8,5 +8,3 @@
 They attack the bare agreement, in which each hospital is assigned its justified value. Verdicts
 would only hinder most attacks.
 """
-
-__all__ = ["attacks"]

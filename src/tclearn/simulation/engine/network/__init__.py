@@ -18,16 +18,7 @@ from .uniform import UniformNetwork, serves
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = [
-    "Links",
-    "Network",
-    "Traffic",
-    "delays",
-    "links_of",
-    "open_network",
-    "partitions",
-    "uniform",
-]
+__all__ = ["Links", "Network", "Traffic", "links_of", "open_network"]
 
 _GRAPHS_KEPT = 4
 """Graphs that are kept for the next replication of a study."""

@@ -1,0 +1,126 @@
+"""The import hook that resolves old module names.
+
+An old name gives the same module object as the new one. A user's folder of the same name, with or
+without an `__init__.py`, and other installed packages take precedence.
+"""
+
+import sys
+from collections.abc import Sequence
+from importlib import import_module, util
+from importlib.machinery import ModuleSpec, PathFinder
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Final
+from warnings import warn_explicit
+
+from .table import PACKAGES, new_name
+
+_HOME: Final = (Path(__file__).parents[1] / "ledger").resolve().parent
+"""The folder with the core packages: the root of a checkout, or the installed `tclearn`."""
+
+
+class Finder:
+    """Finds modules by their old names, before all other finders."""
+
+    @classmethod
+    def find_spec(
+        cls, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        """Find our module that had this name, unless the name is another package's."""
+        top = name.partition(".")[0]
+        if top in PACKAGES:
+            if name == top and path is not None:  # editors ask for submodules by their last word
+                return None
+            parent = sys.modules.get(name.rpartition(".")[0])
+            if parent is None or parent.__name__.partition(".")[0] != "tclearn":
+                theirs = _find_elsewhere(name, path, target)
+                if theirs is not None or getattr(parent, "__file__", None) is not None:
+                    return theirs
+        elif top != "tclearn":
+            return None
+        new = new_name(name)
+        spec = None if new == name else _find_existing(new)
+        if new == "tclearn.scenarios":
+            _warn(name, f"{name} is split into tclearn.config, tclearn.simulation and others")
+        elif spec is not None:
+            _warn(name, f"{name} is now {new}: import it by this name")
+        return None if spec is None else _alias(name, spec)
+
+
+class _AliasLoader:
+    """Loads a module under its new name; `importlib.abc.ExecutionLoader`, which is slow to load."""
+
+    def __init__(self, spec: ModuleSpec) -> None:
+        self._spec = spec
+
+    def is_package(self, _: str) -> bool:
+        return self._spec.submodule_search_locations is not None
+
+    def get_filename(self, _: str) -> str:
+        return str(self._spec.origin)
+
+    def get_source(self, name: str) -> str:
+        return Path(self.get_filename(name)).read_text("utf-8")
+
+    def get_code(self, _: str) -> CodeType:
+        """Code for ``python -m``, which runs the module in its new package."""
+        run = f"run_module({self._spec.name!r}, run_name='__main__', alter_sys=True)"
+        return compile(f"from runpy import run_module; {run}", "<old name>", "exec")
+
+    def create_module(self, _: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, placeholder: ModuleType) -> None:
+        sys.modules[placeholder.__name__] = import_module(self._spec.name)
+
+
+def install() -> None:
+    """Put the finder before all others, in place of the one of `startup.pth`."""
+    others = [each for each in sys.meta_path if getattr(each, "__name__", "") != __name__]
+    sys.meta_path[:] = [Finder, *(each for each in others if each is not Finder)]
+
+
+def _alias(name: str, spec: ModuleSpec) -> ModuleSpec:
+    alias = ModuleSpec(name, _AliasLoader(spec), origin=spec.origin)  # type: ignore[arg-type]  # it has the methods of a Loader
+    alias.submodule_search_locations = spec.submodule_search_locations
+    return alias
+
+
+def _find_elsewhere(
+    name: str, path: Sequence[str] | None, target: ModuleType | None
+) -> ModuleSpec | None:
+    for finder in sys.meta_path:
+        places = path
+        if finder is PathFinder and path is None:
+            places = [each for each in sys.path if Path(each).resolve() != _HOME]
+        if finder is not Finder and (spec := finder.find_spec(name, places, target)):
+            return spec
+    return None
+
+
+def _find_existing(module: str) -> ModuleSpec | None:
+    try:
+        return util.find_spec(module)
+    except ModuleNotFoundError:  # its parent package is missing
+        return None
+
+
+def _warn(name: str, message: str) -> None:
+    """Warn once at the import statement, although parent packages are imported first."""
+    frame, asked = sys._getframe(2), name
+    while frame.f_back is not None and (
+        "importlib" in frame.f_code.co_filename
+        or frame.f_globals.get("__name__") in ("site", __name__)
+    ):
+        if frame.f_code.co_name == "_find_and_load":
+            asked = frame.f_locals["name"]
+        frame = frame.f_back
+    if name == asked:
+        warn_explicit(
+            message,
+            DeprecationWarning,
+            filename=frame.f_code.co_filename,
+            lineno=frame.f_lineno,
+            module=frame.f_globals.get("__name__", "<unknown>"),
+            registry=frame.f_globals.setdefault("__warningregistry__", {}),
+        )

@@ -1,0 +1,1 @@
+from tclearn.cli.groups import SCENARIO_GROUPS as SCENARIO_GROUPS

@@ -1,0 +1,1 @@
+from tclearn.reports.chart import Chart as Chart

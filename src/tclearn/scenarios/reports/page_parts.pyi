@@ -1,0 +1,1 @@
+from tclearn.reports.page_parts import Choice as Choice

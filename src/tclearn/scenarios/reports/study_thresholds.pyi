@@ -1,0 +1,1 @@
+from tclearn.reports.study_thresholds import threshold_parts as threshold_parts

@@ -1,0 +1,1 @@
+from tclearn.studies.identity import differences as differences

@@ -1,0 +1,1 @@
+from tclearn.studies.schema import json_schema as json_schema

@@ -1,0 +1,1 @@
+from tclearn.studies.statistics import clustered_interval as clustered_interval
