@@ -24,7 +24,7 @@ from tclearn.crypto.keys.signature import Algorithm, private_key, providers, sig
 from tclearn.ledger.audit import AuditOptions, Level, audit_run
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.seal_verification import signature_count
-from tests.core.forge import Forge, grow, model_bytes, start
+from tests.support.forge import Forge, grow, model_bytes, start
 
 MODEL_COUNT = 8
 """Distinct models; a chain names each many times, as a run does when rounds are rejected."""

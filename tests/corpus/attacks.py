@@ -2,7 +2,7 @@
 
 Every attack is the work of somebody who may write anything into the run directory and holds no key
 beyond those that its description grants. The table of what each level of the audit sees is in
-`tests.core.test_attack_matrix`; `tests.corpus.make` writes some of them down.
+`tests.ledger.test_attack_matrix`; `tests.corpus.make` writes some of them down.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -31,7 +31,7 @@ from tclearn.ledger.format.record import HEADER_SIZE, frame
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.segments import CHECKPOINT_FILE, CHECKPOINTS_FOLDER, segment_path
 from tclearn.ledger.transparency.anchor import Anchor, AnchoredReplica
-from tests.core.forge import Forge, grow, model_bytes, start
+from tests.support.forge import Forge, grow, model_bytes, start
 
 H1, H2, H3, H4 = (NodeId(f"h{number}") for number in range(1, 5))
 STRANGER = NodeId("x")

@@ -3,7 +3,7 @@
 from functools import partial
 from pathlib import Path
 
-from tests.core.forge import Forge
+from tests.support.forge import Forge
 
 from . import checkpoints
 from .attacks import ATTACKS, Attack, Scene, staged

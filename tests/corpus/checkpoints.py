@@ -12,7 +12,7 @@ from tclearn.ledger.format.checkpoint import (
     format_note,
 )
 from tclearn.ledger.storage.segments import CHECKPOINT_FILE, CHECKPOINTS_FOLDER
-from tests.core.forge import Forge
+from tests.support.forge import Forge
 
 from .attacks import H1, H2, H3, TIME_S, Scene, cosigned, head, put_note, rewritten
 

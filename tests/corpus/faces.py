@@ -6,7 +6,7 @@ from tclearn.consensus.quorums.sets import quorum_set_digest
 from tclearn.consensus.statements import Ballot, Externalized, Verdict
 from tclearn.ledger.format.block import Block, core_hash
 from tclearn.ledger.format.seal import VerdictSeal
-from tests.core.forge import Forge
+from tests.support.forge import Forge
 
 from .attacks import H1, H4, Attack, Scene, resealed, whole
 

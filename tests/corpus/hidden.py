@@ -19,7 +19,7 @@ from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Action, membership
 from tclearn.ledger.format.protection import EpochRule
 from tclearn.ledger.state import ChainState
-from tests.core.forge import Forge, grow, model_bytes, model_file, small_rule, start
+from tests.support.forge import Forge, grow, model_bytes, model_file, small_rule, start
 
 from .attacks import Attack, Scene, put_blob
 from .judge import LEVEL

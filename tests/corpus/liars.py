@@ -31,7 +31,7 @@ from tclearn.ledger.format.seal import Seal, VerdictSeal
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.ledger.transparency.anchor import Anchor
-from tests.core.forge import ROW_COUNT, Forge, grow, model_bytes, start
+from tests.support.forge import ROW_COUNT, Forge, grow, model_bytes, start
 
 from .attacks import cosigned, head, put_blob, resealed, write_segment
 

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.core.forge import Forge
+from tests.support.forge import Forge
 
 from .attacks import staged
 from .cases import ALL

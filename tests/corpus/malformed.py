@@ -13,7 +13,7 @@ from tclearn.crypto.encoding import decode, encode
 from tclearn.ledger.format.block import Block, encode_block
 from tclearn.ledger.format.body import Candidate
 from tclearn.ledger.format.notice import Action, OpinionNotice, QualityNotice, membership
-from tests.core.forge import Forge, grow, model_bytes, model_file, start
+from tests.support.forge import Forge, grow, model_bytes, model_file, start
 
 from .attacks import H1, H2, H3, H4, Scene
 

@@ -13,7 +13,7 @@ from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.genesis import Genesis, Member
 from tclearn.ledger.format.notice import Action, MembershipNotice, membership
 from tclearn.ledger.state import ChainState
-from tests.core.forge import Forge
+from tests.support.forge import Forge
 
 from .attacks import H1, H2, H3, H4, Attack
 from .hidden import Step, attack

@@ -71,7 +71,7 @@ _CHOSEN = (
     "ledger/format/codec",  # puts codecs together
     "ledger/format/block:files_of",  # for who appends, as is the next
     "ledger/seal_verification:violation_in",
-    # What counts towards a quarantine takes many blocks: tests.core.test_ledger_notice has them.
+    # What counts towards a quarantine takes many blocks: tests.ledger.test_notice has them.
     "ledger/reputation:rejections_after",
     "ledger/reputation:left_out_after",
     "ledger/reputation:_left_out_of",
@@ -81,7 +81,7 @@ _CHOSEN = (
 )
 """Where the conditions of comprehensions choose what no case of the corpus has."""
 _WRITERS = {"LedgerWriter"}
-"""Classes that write, in modules that verify: tests.core.test_ledger_store breaks their checks."""
+"""Classes that write, in modules that verify: tests.ledger.test_store breaks their checks."""
 _READERS = {"scalars", "codec", "block", "body", "genesis"}
 
 

@@ -19,7 +19,7 @@ from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.norm import decode_proof_file, encode_proof_file, proof_context
 from tclearn.ledger.format.notice import EvidenceNotice, Misconduct
 from tclearn.ledger.state import ChainState
-from tests.core.forge import Forge, model_bytes, proven, small_rule, start, sum_of
+from tests.support.forge import Forge, model_bytes, proven, small_rule, start, sum_of
 
 from .attacks import H1, H2, H3, Attack, Scene, put_blob, resealed
 

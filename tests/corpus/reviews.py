@@ -10,7 +10,7 @@ from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import QualityNotice
 from tclearn.ledger.format.review import ReviewRule
 from tclearn.ledger.state import ChainState
-from tests.core.forge import Forge, model_bytes
+from tests.support.forge import Forge, model_bytes
 
 from .attacks import Attack
 from .hidden import Step, attack, recorded

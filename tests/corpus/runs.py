@@ -24,7 +24,7 @@ from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX, frame
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.ledger.transparency.anchor import Anchor, format_anchor
 from tclearn.ledger.transparency.policy import default_policy, format_policy
-from tests.core.forge import Forge, model_bytes, start
+from tests.support.forge import Forge, model_bytes, start
 
 from .attacks import (
     ATTACKS,

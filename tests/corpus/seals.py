@@ -12,7 +12,7 @@ from tclearn.crypto.keys.pair import PublicKey
 from tclearn.ledger.format.block import Block, RecordType, core_hash
 from tclearn.ledger.format.genesis import WITNESS_ALGORITHM, Genesis
 from tclearn.ledger.format.seal import Seal, VerdictSeal, VoteDetails
-from tests.core.forge import Forge, model_bytes, start
+from tests.support.forge import Forge, model_bytes, start
 
 from .attacks import H1, H2, H3, H4, STRANGER, Attack, Scene, resealed, state_before
 

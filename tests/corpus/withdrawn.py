@@ -11,7 +11,7 @@ from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.body import Candidate
 from tclearn.ledger.format.notice import Action, MembershipNotice, RollBackNotice, membership
 from tclearn.ledger.state import ChainState
-from tests.core.forge import ROW_COUNT, Forge, model_bytes, model_file
+from tests.support.forge import ROW_COUNT, Forge, model_bytes, model_file
 
 from .attacks import H1, H2, H4, Attack
 from .hidden import HIDING, Step, accepted, attack, collection, epoch, recorded

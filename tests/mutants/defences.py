@@ -4,7 +4,7 @@
 
 Every attack that the protection of runs was designed against stands here, with the edit that takes
 its defence out. For each a process loads the program with that edit and runs the test; one line is
-printed: its number, and whether the test failed. `tests/system/test_defences.py` does the same.
+printed: its number, and whether the test failed. `tests/project/test_defences.py` does the same.
 """
 
 import sys
@@ -44,23 +44,23 @@ class Defence:
         return source.replace(self.rule, self.without)
 
 
-_SUMS = "tests/core/test_masking_sums.py::test_"
-_DISPUTES = "tests/core/test_masking_disputes.py::test_"
-_OPENING = "tests/core/test_ledger_opening.py::test_"
-_FRAMING = "tests/core/test_ledger_framing.py::test_"
-_COLLECTION = "tests/core/test_ledger_collection.py::test_"
-_ROUNDS = "tests/system/test_coalition_masking.py::test_"
-_OTHERS = "tests/system/test_coalition_draws.py::test_"
-_CHANNEL = "tests/core/test_crypto_channel.py::test_"
-_CLASSICAL = "tests/core/test_crypto_classical.py::test_"
-_ENCRYPTED = "tests/core/test_crypto_homomorphic.py::test_"
-_ENCRYPTING = "tests/system/test_coalition_encrypting.py::test_"
-_OBSERVERS = "tests/system/test_observers.py::test_"
-_KEYS = "tests/core/test_ledger_epochs.py::test_"
-_EPOCHS = "tests/system/test_coalition_epochs.py::test_"
-_SEARCH = "tests/core/test_ledger_search.py::test_"
-_SEARCHING = "tests/system/test_coalition_search.py::test_"
-_FLAWS = "tests/core/test_crypto_published_flaws.py::test_"
+_SUMS = "tests/crypto/test_masking_sums.py::test_"
+_DISPUTES = "tests/crypto/test_masking_disputes.py::test_"
+_OPENING = "tests/ledger/test_unmasking.py::test_"
+_FRAMING = "tests/ledger/test_framing.py::test_"
+_COLLECTION = "tests/ledger/test_collection.py::test_"
+_ROUNDS = "tests/simulation/coalition/test_masking.py::test_"
+_OTHERS = "tests/simulation/coalition/test_draws.py::test_"
+_CHANNEL = "tests/crypto/test_channel.py::test_"
+_CLASSICAL = "tests/crypto/test_classical.py::test_"
+_ENCRYPTED = "tests/crypto/test_homomorphic.py::test_"
+_ENCRYPTING = "tests/simulation/coalition/test_encrypting.py::test_"
+_OBSERVERS = "tests/analysis/leakage/test_observers.py::test_"
+_KEYS = "tests/ledger/test_epochs.py::test_"
+_EPOCHS = "tests/simulation/coalition/test_epochs.py::test_"
+_SEARCH = "tests/ledger/test_poisoner_search.py::test_"
+_SEARCHING = "tests/simulation/coalition/test_search.py::test_"
+_FLAWS = "tests/crypto/test_published_flaws.py::test_"
 
 _MASKS = (
     Defence(
@@ -278,7 +278,7 @@ _NEW_KEYS = (
         "ledger/secure_aggregation/key_exchange.py",
         "or sha256(given) != part:",
         "or not part:",
-        "tests/core/test_ledger_epochs.py::"
+        "tests/ledger/test_epochs.py::"
         "test_who_seals_another_part_than_it_names_has_no_root_with_that_member",
     ),
     Defence(
@@ -286,7 +286,7 @@ _NEW_KEYS = (
         "ledger/epochs.py",
         "or not convicted.isdisjoint(epoch.said.members)",
         "",
-        "tests/core/test_ledger_epochs.py::test_when_new_keys_are_due",
+        "tests/ledger/test_epochs.py::test_when_new_keys_are_due",
     ),
 )
 
@@ -338,8 +338,7 @@ _DISKS = (
         "ledger/storage/blobs.py",
         "content = seal_file(self._key, name, content)",
         "pass",
-        "tests/core/test_ledger_sealed_store.py::"
-        "test_what_lies_on_the_disk_says_nothing_of_a_content",
+        "tests/ledger/test_sealed_store.py::test_what_lies_on_the_disk_says_nothing_of_a_content",
     ),
 )
 
@@ -356,7 +355,7 @@ _JUDGEMENT = (
         "crypto/norm_proof/transcript.py",
         'hashed("r4", tau3, t_b2, w, mask_digest, edition=edition)',
         'hashed("r4", tau3, t_b2, w, edition=edition)',
-        "tests/core/test_crypto_norm_proof_sums.py::test_a_mask_digest_is_bound_to_its_proof",
+        "tests/crypto/test_norm_proof_sums.py::test_a_mask_digest_is_bound_to_its_proof",
     ),
     Defence(
         "a vector in the kernel of a functional that follows from the collection alone",
@@ -517,16 +516,14 @@ _TWICE = (
         "ledger/evidence/verify.py",
         "if attested(pair[0]) == attested(pair[1]):",
         "if pair[0] == pair[1]:",
-        "tests/core/test_ledger_two_updates.py::"
-        "test_nobody_is_convicted_by_one_update[SAME_STATEMENT]",
+        "tests/ledger/test_two_updates.py::test_nobody_is_convicted_by_one_update[SAME_STATEMENT]",
     ),
     Defence(
         "an update in the name of an honest author is its second one",
         "ledger/evidence/verify.py",
         "for each in pair:\n        _check_update_signed(each, court)",
         "_check_update_signed(pair[0], court)",
-        "tests/core/test_ledger_two_updates.py::"
-        "test_nobody_is_convicted_by_one_update[BAD_SIGNATURE]",
+        "tests/ledger/test_two_updates.py::test_nobody_is_convicted_by_one_update[BAD_SIGNATURE]",
     ),
 )
 
@@ -727,7 +724,7 @@ _PUBLISHED = (
         "crypto/channel/suites.py",
         "hashlib.shake_256(seed)",
         "hashlib.shake_128(seed)",
-        "tests/core/test_crypto_channel_vectors.py::test_the_hybrid_suite_is_x_wing",
+        "tests/crypto/test_channel_vectors.py::test_the_hybrid_suite_is_x_wing",
     ),
     Defence(
         "K2: a changed encapsulation says something of the key",
@@ -794,7 +791,7 @@ _SEARCH_AND_BUDGET = (
         "crypto/norm_proof/transcript.py",
         "for space in within:",
         "for space in ():",
-        "tests/core/test_crypto_norm_proof_inequalities.py::"
+        "tests/crypto/test_norm_proof_inequalities.py::"
         "test_a_vector_inside_is_proven_up_to_the_boundary",
     ),
     Defence(
@@ -823,7 +820,7 @@ _SEARCH_AND_BUDGET = (
         "src/tclearn/simulation/coalition/collect_results.py",
         "max(member.booked_count,",
         "max(0,",
-        "tests/system/test_coalition_budget.py::"
+        "tests/simulation/coalition/test_budget.py::"
         "test_no_epsilon_exceeds_the_reported_one_in_a_random_life",
     ),
 )

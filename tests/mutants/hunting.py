@@ -10,7 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tests.mutants.catalogue import Mutant
-from tests.places import ROOT
+from tests.support.places import ROOT
 
 CPU_SECONDS_MAX = 120
 """A finding that takes longer does not count."""

@@ -26,7 +26,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tclearn import __version__
-from tests.places import ROOT
+from tests.support.places import ROOT
 
 HERE = Path(__file__).parent
 REFUSED = 2

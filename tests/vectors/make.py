@@ -77,7 +77,7 @@ from tclearn.ledger.format.seal import Seal
 from tclearn.ledger.format.statement import STATEMENT
 from tclearn.ledger.format.versions.format import Format
 from tclearn.ledger.state import ChainState
-from tests.core.forge import ROW_COUNT, Forge, grow, model_bytes, model_file, small_rule, start
+from tests.support.forge import ROW_COUNT, Forge, grow, model_bytes, model_file, small_rule, start
 
 HERE = Path(__file__).parent
 FORMAT = HERE / "format.json"

@@ -6,7 +6,7 @@ one stream for all receivers. This supports complete graphs with one latency, pa
 without retransmission; everything else uses the plain network.
 
 With constant latencies the two give the same runs, event by event; with others, runs of the same
-distribution (`tests/system/test_runtime_uniform_network.py`).
+distribution (`tests/simulation/engine/test_uniform_network.py`).
 """
 
 from bisect import bisect_right

@@ -1,0 +1,97 @@
+"""The searches catch protocols that are broken on purpose, and find nothing in sound ones."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tclearn.simulation.consensus_only.trial import PROTOCOLS
+from tests.mutants.catalogue import MUTANTS
+from tests.mutants.held_out import HELD_OUT
+from tests.mutants.hunting import explore, study
+from tests.support.places import CAMPAIGN
+from tests.support.studies import Here, planned, run
+
+ATTACKS = 100_000 if CAMPAIGN else 60
+"""On each sound protocol."""
+
+
+def attacked(protocol: str, budget: int, path: Path, adversaries="portfolio") -> dict[str, Any]:
+    """Four hospitals of which three decide, with as many liars as they bear."""
+    faulty = 0 if protocol == "authority" else 1
+    authority = ", authority: hospital-1" if protocol == "authority" else ""
+    text = f"""
+study: attacked
+scenario:
+  hospitals: 4
+  rounds: 1
+  time_limit: 1 min
+  protocol: {{name: {protocol}, rule: two-thirds{authority}}}
+faulty: {{count: [{faulty}]}}
+question: {{kind: threshold, of: agreement, adversaries: {adversaries}, budget: {budget}}}
+batch: 60
+expect: [{{thresholds: theory}}]
+"""
+    return run(planned(text), Here(), path)
+
+
+QUICK = (
+    "pbft-oldest-certificate",
+    "scp-commits-aborted",
+    "majority-any-value",
+    "authority-unasked",
+    "judging-few-accept",
+)
+
+
+CAUGHT = [name for name in MUTANTS if name != "scp-commit-any-range"]
+"""That one takes another seed: see test_exploration_guided.py."""
+
+
+@pytest.mark.parametrize("name", CAUGHT if CAMPAIGN else QUICK)
+def test_explore_as_typed_catches_a_mutant(name):
+    assert explore(MUTANTS[name]).violated
+
+
+@pytest.mark.skipif(not CAMPAIGN, reason="make campaign")
+@pytest.mark.parametrize("name", [*QUICK[:4], "scp-confirm-any-prepared"])
+@pytest.mark.parametrize("command", [explore, study])
+def test_the_same_commands_find_nothing_in_the_sound_protocol(name, command):
+    hunt = command(MUTANTS[name], sound=True)
+    assert hunt is None or not hunt.violated
+
+
+def test_every_mutant_still_fits_the_source():
+    for mutant in (MUTANTS | HELD_OUT).values():
+        before = [function.__code__ for function, _, _ in mutant.edits]
+        with mutant.applied():
+            assert not any(function.__code__ in before for function, _, _ in mutant.edits)
+
+
+@pytest.mark.parametrize(
+    ("name", "of"), [("pbft-oldest-certificate", "agreement"), ("scp-no-timeout", "termination")]
+)
+def test_a_study_with_the_guided_search_loses(name, of, tmp_path):
+    with MUTANTS[name].applied():
+        results = attacked(MUTANTS[name].protocol, 1, tmp_path, "[guided]")
+    unmet = [each["expects"] for each in results["expectations"] if not each["met"]]
+    assert f"{of} holds within the fault bound" in unmet
+
+
+def test_runs_that_repeat_each_other_do_not_tighten_the_bound(tmp_path):
+    (probe,) = attacked("majority", 60, tmp_path, "[split]")["thresholds"][0]["probes"]
+    assert 1 < probe["distinct"] < probe["replications"]
+    assert probe["at_most"] == pytest.approx(1 - 0.05 ** (1 / probe["distinct"]))
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_a_sound_protocol_withstands_the_portfolio(protocol: str, tmp_path: Path) -> None:
+    results = attacked(protocol, ATTACKS, tmp_path)
+    (cell,) = results["cells"]
+    assert cell["replications"] == ATTACKS
+    assert [of for of, found in cell["violations"].items() if found["count"]] == []
+    assert results["as_expected"]
+    tried = results["thresholds"][0]["tried"]
+    assert sum(each["attacks"] for each in tried.values()) == ATTACKS
+    assert len(tried) == 7
+    assert results["thresholds"][0]["probes"][0]["guided"]["runs"] >= min(ATTACKS, 10_000)

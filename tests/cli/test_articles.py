@@ -1,0 +1,89 @@
+"""The commands that a reader of the two articles types."""
+
+import shutil
+import subprocess
+from dataclasses import replace
+
+import pytest
+
+from tclearn import load_run
+from tclearn.analysis.run_measurements import measure
+from tclearn.analysis.security_scores import dimensions
+from tclearn.crypto.pki import ClassicalSuite
+from tclearn.fl.training.numerics import pin
+from tclearn.simulation.runs.summary import WireBytes
+from tests.support.places import CAMPAIGN
+from tests.support.program import one_object, tclearn
+
+pin()  # outside `tclearn`, which restores the environment: workers must see the same one
+
+
+def settings(*given):
+    return [word for each in given for word in ("--set", each)]
+
+
+@pytest.mark.parametrize("step", ["certificate", "session-key", "batch", "hash", "signature"])
+def test_the_learner_trains_without_a_source_that_was_tampered_with(tmp_path, step) -> None:
+    found = one_object(tclearn("classical", "--tamper", step, "--json", cwd=tmp_path).stdout)
+    assert found["learner_reads"] == found["records"] - found["records"] // 5
+    refusals = {each["step"]: each["refusal"] for each in found["steps"]}
+    assert found["refused"] == refusals[step]
+    assert len(set(refusals.values()) - {None}) == 6, "each step has a check of its own"
+
+
+def test_tampering_that_goes_unnoticed_fails_the_command(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(ClassicalSuite, "is_signed", lambda *_: True)
+    done = tclearn("classical", cwd=tmp_path)
+    assert (done.returncode, done.stdout.count("accepted")) == (1, 2)
+
+
+@pytest.mark.skipif(shutil.which("openssl") is None, reason="needs the program openssl")
+@pytest.mark.parametrize("suite", ["classical", "post-quantum"])
+def test_openssl_accepts_the_certificates(tmp_path, suite) -> None:
+    known = subprocess.run(["openssl", "list", "-signature-algorithms"], capture_output=True)
+    if suite == "post-quantum" and b"ML-DSA" not in known.stdout:
+        pytest.skip("ML-DSA needs OpenSSL 3.5")
+    tclearn("classical", "--suite", suite, "--certificates", ".", cwd=tmp_path)
+    command = ["openssl", "verify", "-x509_strict", "-CAfile", tmp_path / "authority.pem"]
+    done = subprocess.run([*command, *tmp_path.glob("*.pem")], capture_output=True, check=True)
+    assert done.stdout.count(b": OK") == 8
+
+
+def test_a_joint_key_is_never_shown_without_its_limit(tmp_path) -> None:
+    small = settings("rounds=1", "faults=[]", "hospitals=4", "model={kind: logistic}")
+    limit = "not from a malicious member"
+    done = tclearn("run", "joint-key", *small, "--out", "r", cwd=tmp_path)
+    assert limit in done.stdout.partition("accepted")[0]
+    assert "decrypt 3 of 3 honest updates" in done.stdout
+    assert limit in tclearn("sees", "r", cwd=tmp_path).stdout
+    assert "not hidden from a malicious member" in tclearn("principles", "r", cwd=tmp_path).stdout
+
+    measured = replace(measure(load_run(tmp_path / "r")), wire=WireBytes(100, 25, 50))
+    found = {each.name: each for each in dimensions(measured)}
+    assert "a malicious member can decrypt" in found["gradient privacy"].sentence
+    assert found["channel confidentiality"].value == 0.75, "the wire counts, and not the setting"
+    assert found["long-term security"].value == 0.5
+    assert "did not measure" in dimensions(replace(measured, wire=None))[-1].sentence
+
+
+def test_a_study_says_who_reads_what(tmp_path) -> None:
+    members = "{protection: {trust: B, transport: hybrid}}"
+    levels = f"sweep.protection={{A: {{protection.trust: A}}, B: {members}}}"
+    small = settings(levels, "rounds=1", "replications=2", "expect=[]", "signature=Ed25519")
+    done = tclearn("study", "tclearn-levels", *small, "--workers", "1", "--json", cwd=tmp_path)
+    public, confidential = one_object(done.stdout)["appendix"]
+    for observer in ("listener", "auditor"):
+        assert (public[observer]["models"], confidential[observer]["models"]) == (1, 0)
+    assert confidential["member_updates"] == 4, "the leader of the round reads the other updates"
+
+
+@pytest.mark.skipif(not CAMPAIGN, reason="runs nine experiments; see make campaign")
+def test_the_study_of_zkfl_pq_prints_the_paper_next_to_our_runs(tmp_path) -> None:
+    appendix = "appendix={kind: zkfl-pq, hidden: [4], rounds: 2, norm_bounds: [5], attackers: [1]}"
+    small = settings(appendix, "sweep={}", "rounds=1", "replications=2", "expect=[]")
+    done = tclearn("study", "zkfl-pq", *small, "--workers", "1", cwd=tmp_path)
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.count("1 of 1, convicted") == 2
+    assert "3/3, 0/22" in done.stdout
+    again = tclearn("study", "zkfl-pq", *small, "--workers", "1", "--resume", cwd=tmp_path)
+    assert again.stdout == done.stdout

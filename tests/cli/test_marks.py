@@ -1,0 +1,137 @@
+"""``tclearn export-model`` and ``tclearn watermark``: what leaves a run is signed and traced."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.support.program import called, one_object
+from tests.support.recorded import recorded
+
+MODEL = "model={kind: mlp, hidden: [16]}"
+
+
+@pytest.fixture(scope="module")
+def place(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A run, its model, and the copies of three members."""
+    folder = tmp_path_factory.mktemp("marks")
+    run = recorded(folder, MODEL)
+    for words in ([], ["--for", "hospital-1"], ["--for", "hospital-2"], ["--for", "hospital-3"]):
+        file = folder / f"{'-'.join(words[1:]) or 'model'}.safetensors"
+        assert called("export-model", run, *words, "--out", file)[0] == 0
+    return folder
+
+
+@pytest.fixture
+def own(place: Path, tmp_path: Path) -> Path:
+    """A copy that a test may change."""
+    return Path(shutil.copytree(place, tmp_path / "own"))
+
+
+def test_a_leaked_copy_is_traced_to_its_member(place: Path) -> None:
+    leaked = place / "hospital-2.safetensors"
+    status, out, _ = called("watermark", "trace", leaked, "--run", place / "run")
+    assert (status, out.splitlines()[-1]) == (0, "derived from the copy of: hospital-2")
+    words = ("watermark", "trace", place / "model.safetensors", "--run", place / "run", "--json")
+    status, out, _ = called(*words)
+    assert (status, json.loads(out)["named"]) == (1, [])
+
+
+def test_of_two_owners_the_one_who_registered_first_is_right(own: Path) -> None:
+    model, run = own / "model.safetensors", own / "run"
+    for owner in ("hospital-1", "hospital-4"):
+        words = ("--owner", owner, "--key", own / owner, "--out", own / f"{owner}.st")
+        status, _, err = called("watermark", "embed", model, "--run", run, "--bits", "64", *words)
+        assert status == 0, err
+        model = own / f"{owner}.st"
+    keys = ("--key", own / "hospital-4", "--key", own / "hospital-1", "--bits", "64")
+    status, out, _ = called("watermark", "extract", model, *keys, "--run", run, "--json")
+    found = json.loads(out)
+    assert status == 0
+    assert [each["found"] for each in found["marks"]] == [True, True]
+    assert found["owner"] == "hospital-1"
+    untouched = called("watermark", "extract", own / "model.safetensors", *keys)
+    assert untouched[0] == 1
+
+
+def test_a_changed_model_is_not_loaded(own: Path) -> None:
+    model = own / "model.safetensors"
+    content = bytearray(model.read_bytes())
+    content[-1] ^= 1
+    model.write_bytes(content)
+    words = ("--run", own / "run", "--owner", "hospital-1", "--key", own / "key")
+    status, _, err = called("watermark", "embed", model, *words)
+    assert status == 2
+    assert "model.safetensors was changed: expected SHA-256" in err
+
+
+def test_a_model_is_what_its_card_says(own: Path, tmp_path: Path) -> None:
+    genesis = ("--genesis", own / "run" / "ledger" / "hospital-1" / "00000000.seg")
+    copy = own / "hospital-2.safetensors"
+    status, out, err = called("check-model", copy, *genesis)
+    assert status == 0, err
+    assert ", the copy for hospital-2; signed by hospital-1" in out
+    other = own / "hospital-3.safetensors"
+    shutil.copy(
+        other.with_name(other.name + ".card.json"), copy.with_name(copy.name + ".card.json")
+    )
+    status, out, _ = called("check-model", copy, *genesis)
+    assert status == 1
+    assert "hospital-2.safetensors was changed" in out
+    stranger = recorded(tmp_path / "other", "seed=8") / "ledger" / "hospital-1" / "00000000.seg"
+    assert called("check-model", other, "--genesis", stranger)[0] == 1
+
+
+@pytest.mark.parametrize(
+    ("change", "sentence"),
+    [
+        ("drop the first line", "register.jsonl:1: an earlier line was changed, added or removed"),
+        ("swap two lines", "register.jsonl:1: an earlier line was changed, added or removed"),
+        ("spoil a signature", "register.jsonl:1: the signature of hospital-1 does not verify"),
+        ("nonsense", "register.jsonl:1: expected a signed statement, found something else"),
+    ],
+)
+def test_a_changed_register_is_refused(own: Path, change: str, sentence: str) -> None:
+    file = own / "run" / "marks" / "register.jsonl"
+    lines = file.read_text().splitlines(keepends=True)
+    if change == "drop the first line":
+        lines = lines[1:]
+    elif change == "swap two lines":
+        lines = [lines[1], lines[0], *lines[2:]]
+    elif change == "spoil a signature":
+        envelope = json.loads(lines[0])
+        signed = envelope["signatures"][0]
+        signed["sig"] = ("B" if signed["sig"][0] == "A" else "A") + signed["sig"][1:]
+        lines[0] = json.dumps(envelope) + "\n"
+    else:
+        lines = ["[[[1]]]\n"]
+    file.write_text("".join(lines))
+    status, _, err = called("watermark", "trace", own / "model.safetensors", "--run", own / "run")
+    assert status == 2
+    assert sentence in err
+
+
+def test_faulty_words_are_answered_by_a_sentence(own: Path) -> None:
+    model, run = own / "model.safetensors", own / "run"
+    (own / "key").write_text("secret")
+    (own / "text").write_text("no model")
+    faults = {
+        ("export-model", run, "--for", "hospital-9"): "hospital-9 is not a member; members are",
+        ("export-model", run, "--height", "99"): "ends at height 5; give a height that it has",
+        ("watermark", "extract", model, "--key", own / "key"): "key is not a watermark key",
+        ("watermark", "extract", model, "--key", own / "none"): "none: No such file",
+        ("watermark", "trace", own / "text", "--run", run): "text contains no model",
+    }
+    for words, sentence in faults.items():
+        status, out, err = called(*words)
+        assert (status, out) == (2, "")
+        assert sentence in err
+
+
+def test_an_export_says_what_it_wrote(place: Path, tmp_path: Path) -> None:
+    out = tmp_path / "x.safetensors"
+    said = one_object(called("export-model", place / "run", "--out", out, "--json")[1])
+    assert said["height"] > 0
+    card = json.loads((tmp_path / "x.safetensors.card.json").read_text())
+    assert card["payloadType"] == "application/vnd.in-toto+json"

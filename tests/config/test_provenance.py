@@ -1,0 +1,86 @@
+"""What tells runs apart that may differ, and keeps equal ones equal."""
+
+import subprocess
+import sys
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from tclearn.config import provenance
+from tclearn.config.provenance import PACKAGES, environment, sources
+from tclearn.crypto.digest import sha256
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.evidence.verify import ForkEvidence, check_evidence
+from tests.support.engine import MADE_BY, run
+
+OTHERS = {
+    "another processor": replace(MADE_BY, environment={"test": "1", "processor": "DEFAULT"}),
+    "other sources": replace(MADE_BY, sources=sha256(b"after a commit")),
+}
+
+
+def test_honest_runs_that_may_differ_convict_nobody(tmp_path: Path) -> None:
+    """Their hospitals have the same keys and sign for other blocks in the same slot."""
+    first = run(tmp_path / "first", rounds=1)
+    genesis, decided = list(first.blocks("hospital-1"))[:2]
+    for name, made_by in OTHERS.items():
+        other = run(tmp_path / name, rounds=1, made_by=made_by)
+        assert other.coalition.chain_id != first.coalition.chain_id, name
+        elsewhere = list(other.blocks("hospital-1"))[1]
+        with pytest.raises(Violation, match="BAD_CHAIN"):
+            check_evidence(ForkEvidence(decided, elsewhere), genesis)
+        # No lot depends on what runs a simulation: it takes the same course.
+        assert other.outcome.time_us == first.outcome.time_us, name
+    again = run(tmp_path / "again", rounds=1)
+    assert again.outcome.trace_digest == first.outcome.trace_digest
+
+
+@pytest.fixture
+def modules(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Small packages in the place of ours."""
+    for name in PACKAGES:
+        (tmp_path / name / "inner").mkdir(parents=True)
+        (tmp_path / name / "inner" / "module.py").write_text("x = 1\n")
+    monkeypatch.setattr(provenance, "_ROOT", tmp_path)
+    return tmp_path
+
+
+@pytest.mark.parametrize(
+    ("change", "differs"),
+    [
+        (lambda root: (root / "fl/inner/module.py").write_text("x = 2\n"), True),
+        (lambda root: (root / "fl/inner/module.py").rename(root / "fl/module.py"), True),
+        (lambda root: (root / "crypto/more.py").touch(), True),
+        (lambda root: (root / "ledger/inner/module.pyc").touch(), False),
+        (lambda root: (root / "tests.py").touch(), False),
+    ],
+)
+def test_every_module_counts_and_nothing_else(
+    modules: Path, change: Callable[[Path], object], differs: bool
+) -> None:
+    compute = sources.__wrapped__
+    before = compute()
+    change(modules)
+    assert (compute() != before) is differs
+
+
+def test_agreement_alone_does_not_depend_on_what_learns() -> None:
+    alone, learning = environment(learning=False), environment()
+    assert learning.keys() - alone.keys() == {"torch", "processor", "MKL_CBWR", "arithmetic"}
+
+
+def test_importing_computes_nothing_with_torch() -> None:
+    """torch chooses its kernels at the first computation, which must come after `pin`."""
+    script = """
+import importlib, pkgutil, torch, tclearn.fl
+class Refuse(torch.overrides.TorchFunctionMode):
+    def __torch_function__(self, function, types, args=(), kwargs=None):
+        raise SystemExit(f"{function} ran on import")
+with Refuse():
+    for module in pkgutil.walk_packages(tclearn.fl.__path__, "tclearn.fl."):
+        importlib.import_module(module.name)
+"""
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, check=False)
+    assert done.returncode == 0, done.stderr

@@ -1,1 +1,0 @@
-"""Tests of the four packages below the simulation: seconds."""

@@ -1,0 +1,79 @@
+"""Colluders: a peer's values, limits that are touched, and what the attacker who read the rule
+does."""
+
+import json
+
+import pytest
+import torch
+
+from tclearn.fl.admission import UpdateStatus, admit
+from tclearn.fl.attack import Attack, collude
+from tclearn.fl.collusion import (
+    STEPS,
+    AttackerKnowledge,
+    a_little,
+    admitted_beside,
+    inner_product,
+    min_max,
+    within,
+)
+from tclearn.fl.model import unflatten
+from tclearn.fl.round import Combination, let_through
+from tclearn.fl.validate import evaluate
+from tests.fl.test_aggregation import BYZFL
+from tests.fl.test_round import ADMISSION, COHORT, SPEC, honest
+from tests.support.places import needs
+
+
+@needs(BYZFL)
+def test_colluders_do_what_a_peers_do() -> None:
+    for case in json.loads(BYZFL.read_text("utf-8"))["cases"]:
+        others = torch.tensor(case["updates"])[: case["n"] - case["f"]]
+        found = inner_product(others, 2)
+        assert torch.allclose(found, torch.tensor(case["attacks"]["IPM tau=2"]), atol=1e-6)
+
+
+def test_a_little_is_the_mean_where_nobody_deviates() -> None:
+    assert torch.equal(a_little(torch.ones(3, 4), 1.5), torch.ones(4))
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_min_max_touches_its_limit(seed: int) -> None:
+    others = torch.randn((9, 12), generator=torch.Generator().manual_seed(seed))
+    farthest = float((min_max(others) - others).norm(dim=1).max())
+    assert farthest == pytest.approx(float(torch.cdist(others, others).max()), rel=1e-4)
+
+
+def test_who_has_read_the_rule_goes_as_far_as_it_lets_him() -> None:
+    base, updates = honest()
+    others, wanted = torch.stack(updates[:6]), -updates[6]
+    passes = admitted_beside(SPEC, base, others, 1, ADMISSION, COHORT.global_set)
+    found = within(wanted, passes)
+    assert float(found.norm()) > 0
+    for factor, fate in ((1.0, True), (1.3, False)):
+        rows = torch.cat([others, factor * found[None]])
+        fates = admit(SPEC, base, rows, ADMISSION, COHORT.global_set)
+        assert (fates[-1] is UpdateStatus.ADMITTED) is fate
+
+
+def test_without_admission_he_goes_as_far_as_the_score_on_g_allows() -> None:
+    base, updates = honest()
+    others, wanted = torch.stack(updates[:5]), -updates[6]
+    least = evaluate(SPEC, unflatten(SPEC, base), COHORT.global_set, "accuracy") - 30_000
+    robust = Combination(("median",), 2, None)
+    far = []
+    for rules in (None, robust):
+        passes = let_through(SPEC, base, others, 2, rules, COHORT.global_set, ("accuracy", least))
+        found = within(wanted, passes)
+        far.append(float(found.norm() / wanted.norm()))
+        assert bool(passes(found[None])[0])
+    assert far[0] > 1
+    assert far[1] == pytest.approx(float(STEPS[-1]), rel=1e-3)  # two of seven move no median far
+
+
+def test_colluders_hand_in_what_they_trained_where_nobody_else_does() -> None:
+    scene = AttackerKnowledge(
+        torch.zeros(0, 4), torch.ones(2, 4), lambda rows: torch.ones(len(rows)) > 0
+    )
+    assert torch.equal(collude(Attack("min-max"), scene), torch.ones(4))
+    assert float(collude(Attack("within"), scene)[0]) == pytest.approx(float(STEPS[-1]))

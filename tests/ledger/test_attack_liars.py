@@ -1,0 +1,57 @@
+"""No member steers the audit, whatever it writes beside sound replicas: `tests.corpus.liars`."""
+
+import shutil
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
+from tclearn.ledger.audit.attribution import charges
+from tests.corpus.liars import LIES, WORLDS, Case, files, liars_of
+from tests.support.places import CAMPAIGN
+
+CASES = 10_000 if CAMPAIGN else 200
+PARTS = 40 if CAMPAIGN else 4
+"""Each has worlds of its own."""
+
+
+@pytest.mark.parametrize("part", range(PARTS))
+def test_whatever_liars_write_convicts_nobody_honest_and_clears_nobody(
+    tmp_path: Path, part: int
+) -> None:
+    worlds = [make(Random(f"{part}")) for make in WORLDS]
+    recorded = [files(each) for each in worlds]
+    for number in range(CASES // PARTS):
+        chance = Random(f"{part} {number}")
+        world = worlds[number % len(worlds)]
+        run = tmp_path / str(number)
+        for name, content in recorded[number % len(worlds)].items():
+            (run / name).parent.mkdir(parents=True, exist_ok=True)
+            (run / name).write_bytes(content)
+        case = Case(run, world, liars_of(world, chance), chance)
+        lies = chance.choices(LIES, k=chance.randint(1, 4))
+        for lie in lies:
+            lie(case)
+        try:
+            check(case)
+        except Exception as error:
+            told = ", ".join(each.__name__ for each in lies)
+            error.add_note(f"part {part}, number {number}: {', '.join(case.liars)}: {told}")
+            raise
+        shutil.rmtree(run)
+
+
+def check(case: Case) -> None:
+    """Audit a run, half of them with an anchor."""
+    anchor = case.chance.choice((None, case.world.anchor))
+    level = case.chance.choice((Level.L2, Level.L3))
+    report = audit_run(case.run, AuditOptions(level=level, anchor=anchor))
+    named = {each.node for each in charges(report.findings, report.recorded)}
+    assert not named & {*case.honest}
+    fled = set() if anchor else {each for each in case.liars if case.begins_anew(each)}
+    assert case.world.culprits - fled <= named
+    invalid = {each.node for each in report.replicas if each.judgement is Judgement.INVALID}
+    assert not invalid & {*case.honest}
+    folders = {path.name for path in (case.run / "ledger").iterdir()}
+    assert {*case.world.nodes} - folders <= {*report.missing}

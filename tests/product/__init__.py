@@ -1,1 +1,0 @@
-"""Tests of what people use: the command, pages, documents."""

@@ -1,0 +1,30 @@
+"""Every defence of hidden updates has a test that fails without it.
+
+The normal suite takes two of them out; a campaign all, which lasts some minutes.
+"""
+
+import subprocess
+import sys
+
+import pytest
+
+from tests.mutants.defences import DEFENCES, FAILED, Defence
+from tests.support.places import CAMPAIGN, ROOT
+
+TAKEN = range(len(DEFENCES)) if CAMPAIGN else (4, 14)
+
+
+@pytest.mark.parametrize("defence", DEFENCES, ids=lambda defence: defence.against)
+def test_a_defence_and_its_test_stand_where_the_list_says(defence: Defence) -> None:
+    assert defence.code()
+    file, _, name = defence.test.partition("::")
+    assert f"def {name.partition('[')[0]}(" in (ROOT / file).read_text("utf-8")
+
+
+def test_without_a_defence_its_test_fails() -> None:
+    command = [sys.executable, "-m", "tests.mutants.defences", *map(str, TAKEN)]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
+    found = dict(line.split(" ", 1) for line in done.stdout.splitlines())
+    survivors = [DEFENCES[int(number)].against for number, said in found.items() if said != FAILED]
+    assert len(found) == len(TAKEN)
+    assert survivors == []

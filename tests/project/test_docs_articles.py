@@ -1,0 +1,50 @@
+"""The commands in the tables of docs/articles.md print what the tables say."""
+
+import re
+import shlex
+
+from tclearn.crypto.keys.providers.liboqs import BUILD_COMMANDS
+from tests.support.places import CAMPAIGN, ROOT
+from tests.support.program import tclearn
+
+PAGE = (ROOT / "docs" / "articles.md").read_text("utf-8")
+ROWS = re.findall(r"^\| (.+) \| `tclearn (.+?)` \| (.+) \| (.+) \|$", PAGE, re.MULTILINE)
+DECIMAL = r"(\d+\.\d+)"
+
+
+def is_printed(quoted: str, output: str) -> bool:
+    """Words and counts must be equal; scores may differ a little between machines."""
+    parts = re.split(DECIMAL, quoted)
+    pattern = r"(?<!\d)" + DECIMAL.join(map(re.escape, parts[::2]))
+    return any(
+        all(
+            abs(float(found) - float(said)) <= 0.05 * float(said)
+            for found, said in zip(match.groups(), parts[1::2], strict=True)
+        )
+        for match in re.finditer(pattern, " ".join(output.split()))
+    )
+
+
+def test_the_commands_print_what_the_page_quotes(tmp_path) -> None:
+    outputs, missing = {}, []
+    for passage, command, prints, _ in ROWS:
+        if passage.endswith("‡") or (passage.endswith("†") and not CAMPAIGN):
+            continue
+        if command not in outputs:
+            done = tclearn(*shlex.split(command), cwd=tmp_path, variables={"COLUMNS": "200"})
+            assert done.returncode == 0, (command, done.stdout, done.stderr)
+            outputs[command] = done.stdout
+        quoted = re.findall("`(.+?)`", prints)
+        missing += [(command, each) for each in quoted if not is_printed(each, outputs[command])]
+    assert not missing
+    assert outputs["run quickstart"].count("norm at most 10, proven  ") == 10
+
+
+def test_the_sources_that_the_page_names_exist() -> None:
+    paths = [path for *_, built in ROWS for path in re.findall("`(.+?)`", built)]
+    assert paths
+    assert [path for path in paths if not (ROOT / path).exists()] == []
+
+
+def test_the_page_and_the_doctor_build_liboqs_alike() -> None:
+    assert "\n".join(BUILD_COMMANDS) in PAGE

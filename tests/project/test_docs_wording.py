@@ -1,0 +1,57 @@
+"""The manual describes the present, in sentences whose subject is a noun."""
+
+import re
+import runpy
+from pathlib import Path
+
+import pytest
+
+from tests.project.test_docs_readme import DOCUMENTS
+from tests.support.places import ROOT
+
+DIARY = re.compile(
+    r"\b(wished|used to be|previously|formerly|for now|until now|at the moment|not yet (built|impl)"
+    r"\w*|(earlier|older|previous) version (did|had|was)|(was|were) (measured|run) on|issue #?\d+"
+    r"|todo)\b",
+    re.IGNORECASE,
+)
+CLAUSE_AS_SUBJECT = re.compile(r"(Who|Whoever|Whom|Whose|What|Whatever) .*\.")
+"""A statement that begins with a relative clause. Questions and headings end without a period."""
+
+
+def sentences(page: str) -> list[str]:
+    """The sentences, headings and table cells of a page, without code."""
+    prose = re.sub(r"^(```|~~~).*?^\1$", "", page, flags=re.MULTILINE | re.DOTALL)
+    prose = re.sub(r"`[^`\n]*`", "code", prose).replace("*", "")
+    parts = re.split(r"\n\n|\||^(?:-|\d+\.) |(?<=[.?])\s", prose, flags=re.MULTILINE)
+    return [" ".join(part.split()) for part in parts if part.strip()]
+
+
+def objectionable(page: str) -> list[str]:
+    return [each for each in sentences(page) if DIARY.search(each) or CLAUSE_AS_SUBJECT.match(each)]
+
+
+@pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))
+def test_a_page_has_no_diary_and_no_clause_as_subject(document: Path) -> None:
+    assert objectionable(document.read_text("utf-8")) == []
+
+
+@pytest.mark.parametrize(
+    ("text", "is_found"),
+    [
+        ("Keys change. Who leaves opens nothing\nthat comes later.", True),
+        ("- **Whoever has the key** can vote.", True),
+        ("| `key` | What a fork is worth. |", True),
+        ("A run takes 28 ms; 5 ms were wished for.", True),
+        ("See issue 32.", True),
+        ("## What an audit can show\n\nWho can halt a network? A blocking set.", False),
+        ("```\nWho leaves opens nothing.\n```\n\nThe flag `--todo` is code.", False),
+    ],
+)
+def test_the_check_finds_these_faults_and_nothing_else(text: str, is_found: bool) -> None:
+    assert bool(objectionable(text)) is is_found
+
+
+def test_the_spacing_of_a_table_does_not_change_its_word_count() -> None:
+    word_count = runpy.run_path(str(ROOT / "docs" / "words.py"))["word_count"]
+    assert word_count("| a b | 3 % |\n|---|---|") == word_count("|a b|3 %|\n|---|---|") == 3

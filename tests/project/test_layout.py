@@ -1,0 +1,26 @@
+"""The import contracts hold, and the test scheduler names tests that exist."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+from tests.conftest import APART
+from tests.support.places import ROOT
+
+
+def test_the_layers_are_kept(tmp_path: Path) -> None:
+    program = Path(sys.executable).with_name("lint-imports")
+    done = subprocess.run(
+        [program, "--config", ROOT / "pyproject.toml", "--cache-dir", tmp_path],
+        cwd=ROOT,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout
+
+
+def test_what_runs_apart_from_its_file_is_there() -> None:
+    for each in APART:
+        file, _, name = each.partition("::")
+        assert f"\ndef {name}(" in (ROOT / file).read_text("utf-8"), each

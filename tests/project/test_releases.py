@@ -1,0 +1,223 @@
+"""The two promises of CONTRIBUTING.md, tested against the records in `tests/releases`.
+
+A failure here means that a change breaks users of a release. Restore the name or the behaviour; a
+record is never edited. A corrected wrong result goes into `CHANGED` and into CHANGELOG.md.
+"""
+
+import json
+import shlex
+import shutil
+import tarfile
+import tomllib
+import warnings
+from contextlib import chdir
+from fnmatch import fnmatchcase
+from functools import cache
+
+import pytest
+
+from tclearn import load_run
+from tclearn.cli.app import app
+from tclearn.config.load import load
+from tclearn.crypto.digest import digest_encoded
+from tclearn.crypto.encoding import decode, encode
+from tclearn.ledger.format import versions
+from tclearn.ledger.format.block import CORE_LABEL, decode_block, encode_block
+from tclearn.ledger.storage.segments import read_records
+from tclearn.studies import source
+from tclearn.studies.plan import plan
+from tests.releases import probe
+from tests.releases.record import HERE, write_inputs
+from tests.support.places import CAMPAIGN, ROOT
+from tests.support.program import called, tclearn
+from tests.vectors import make
+
+RELEASES = sorted(each.parent.name for each in HERE.glob("*/public.txt"))
+COMMANDS = tomllib.loads(probe.COMMANDS.read_text("utf-8"))
+
+RECOMPUTING = {
+    "replay *": 3,
+    "sees *": 3,
+    "audit * --level L[45]": 3,
+    "study * --resume": 2,
+}
+"""Commands that compute a result again, which only the sources that wrote it can do; the status
+with which other sources say so."""
+CHANGED = {
+    # A page audits its run.
+    ("3c210e3", "report runs/fork *"): {"verdict": ["Audit: INVALID · As expected"]},
+}
+"""Verdicts that differ from those of a release on purpose."""
+EXPECTED_TODAY = {
+    ("3c210e3", "two-faced-leader"): "termination=held",  # as in a3abdcc
+    ("3c210e3", "authority-lies"): "learning=violated",
+    ("a3abdcc", "authority-lies"): "learning=violated",
+    ("a3abdcc", "dose-planning"): "learning=violated",
+    ("a3abdcc", "hidden-poisoner"): "learning=violated",
+    ("a3abdcc", "masked-colluders"): "learning=any",
+}
+"""Stored scenarios with one invariant that comes out differently from what they expect."""
+REMOVED = {
+    "json calibrate environment.scikit-learn",
+    "json run environment.scikit-learn",
+    "json runs/run.json environment.scikit-learn",
+    "json runs/run.json run_dir",
+}
+"""Names of 3c210e3 that a3abdcc already lacked; CHANGELOG.md has their upgrade step."""
+
+
+def recorded(release, group):
+    """Status and verdicts of each command of a group, with the deliberate changes."""
+    rows = map(json.loads, (HERE / release / "commands.jsonl").read_text("utf-8").splitlines())
+    found = {row.pop("command"): row for row in rows if row.pop("group") == group}
+    for (changed_since, form), verdicts in CHANGED.items():
+        for line in found:
+            if changed_since == release and fnmatchcase(line, form):
+                found[line] |= verdicts
+    return found
+
+
+def refusal_of(line):
+    return next((status for form, status in RECOMPUTING.items() if fnmatchcase(line, form)), None)
+
+
+def call(words):
+    status, out, err = called(*words)
+    if status == 2:
+        print(err)  # noqa: T201 (shown with a failure)
+    return status, out
+
+
+@pytest.fixture(scope="module", params=RELEASES)
+def stored(request, tmp_path_factory):
+    """The files of a release, in a folder of its name."""
+    folder = tmp_path_factory.mktemp("release") / request.param
+    with tarfile.open(HERE / request.param / "files.tar.xz") as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(folder)  # noqa: S202 (a committed file)
+    (folder / "out").mkdir()
+    return folder
+
+
+@cache
+def read_today(stored):
+    """Today's outcome of each command with which a release read its files, and the --json keys."""
+    session, lines = probe.Session(app, call), recorded(stored.name, "read")
+    if not CAMPAIGN:  # a page takes a second
+        lines = [each for each in lines if not each.startswith("report runs") or "fork" in each]
+    with chdir(stored):
+        return {line: session.run(line) for line in lines}, session.names
+
+
+@pytest.fixture(scope="module")
+def written_today(tmp_path_factory):
+    """A folder that today's program wrote, the statuses of the commands, and its public names."""
+    folder = tmp_path_factory.mktemp("today") / "work"
+    write_inputs(folder, ROOT)
+    session = probe.Session(app, call)
+    lines = [*COMMANDS["write"], *filter(refusal_of, COMMANDS["read"]), *COMMANDS["other"]]
+    with chdir(folder):
+        statuses = {line: session.run(line)["status"] for line in lines}
+        return folder, statuses, {*session.declared(), *probe.stored_names(), *session.names}
+
+
+def test_stored_files_get_the_verdicts_that_their_release_gave(stored):
+    then, differing = recorded(stored.name, "read"), {}
+    for line, found in read_today(stored)[0].items():
+        if found["status"] == refusal_of(line):
+            continue
+        for key, value in then[line].items():
+            if found.get(key) != value:
+                differing[line, key] = f"{value} then, {found.get(key)} now"
+    assert not differing, "\n".join(map(str, differing.items()))
+
+
+def test_commands_that_a_release_did_not_have_open_its_runs(stored):
+    for words in "ledger model-at {} 1", "ledger opinions {}", "principles {}", "export-model {}":
+        done = tclearn(*words.format("runs/fedavg").split(), cwd=stored)
+        assert done.returncode == 0, done.stderr
+
+
+def test_commands_end_with_the_statuses_of_the_release(stored, written_today):
+    then = {}
+    for group in "write", "read", "other":
+        then |= {line: each["status"] for line, each in recorded(stored.name, group).items()}
+    _, now, _ = written_today
+    assert {line: status for line, status in now.items() if then.get(line, status) != status} == {}
+
+
+def test_every_public_name_of_a_release_exists(stored, written_today):
+    public = (HERE / stored.name / "public.txt").read_text("utf-8").splitlines()
+    imports = [line.split()[1] for line in public if line.startswith("import ")]
+    folder, _, names = written_today
+    with chdir(folder), warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+        names = {*names, *REMOVED, *read_today(stored)[1], *probe.python_names(imports)}
+    missing = [line for line in public if line not in names]
+    assert not missing, "\n".join(missing)
+
+
+def test_stored_records_are_read_and_written_byte_for_byte(stored):
+    replicas = stored.glob("runs/*/ledger/*")
+    payloads = [record.payload for each in replicas for record in read_records(each)]
+    assert len(payloads) > 50
+    for payload in payloads:
+        block, core_hash = decode_block(payload)
+        assert encode_block(block) == payload
+        assert core_hash == digest_encoded(CORE_LABEL, decode(payload)["core"])
+
+
+def test_the_bytes_of_a_released_format_never_change(stored):
+    vectors = json.loads((stored / "format.json").read_bytes())
+    number = decode(bytes.fromhex(vectors["records"][0]["core"]))["version"]
+    assert number in versions.FORMATS
+    if number == versions.CURRENT.number:
+        assert json.loads(make.FORMAT.read_bytes()) == vectors, "changed bytes need a new format"
+    for each in vectors["records"]:
+        seal = {"proposal": None, "attestations": [], "verdicts": [], "votes": []}
+        if each["type"] == "genesis":
+            seal = {"possessions": [], "witness_possessions": []}
+        if each["type"] == "evidence":
+            seal["exhibit"] = bytes(32)
+        block, core_hash = decode_block(encode({"core": bytes.fromhex(each["core"]), "seal": seal}))
+        assert (block.core.type, core_hash.hex()) == (each["type"], each["core_hash"])
+
+
+def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(stored):
+    for kind, read in ("scenarios", load), ("studies", source.load):
+        files = sorted(stored.glob(f"library/{kind}/*.yaml"))
+        assert len(files) >= 10
+        for path in files:
+            read(path.stem)
+            found = read(path)
+            if CAMPAIGN and kind == "studies":
+                assert plan(found).families
+
+
+def test_the_scenarios_of_a_release_come_out_as_expected(stored, tmp_path):
+    files = sorted(stored.glob(f"library/scenarios/{'*' if CAMPAIGN else 'majority-twin'}.yaml"))
+    ends = {}
+    for path in files:
+        changed = EXPECTED_TODAY.get((stored.name, path.stem))
+        words = ("--set", f"expect.{changed}") if changed else ()
+        ends[path.stem] = tclearn("run", path, *words, "--quiet", cwd=tmp_path).returncode
+    assert set(ends.values()) == {0}, {name: status for name, status in ends.items() if status}
+
+
+def test_an_interrupted_study_keeps_its_cells_and_names_a_command_that_works(stored, tmp_path):
+    study = shutil.copytree(stored / "studies" / "thresholds", tmp_path / "old")
+    for path in study / "results.json", max((study / "cells").iterdir()):
+        path.unlink()
+    before = {path: path.read_bytes() for path in study.glob("cells/*")}
+    words = "study", stored / "thresholds.yaml", "--workers", "1", "--out", study, "--resume"
+    done = tclearn(*words, cwd=tmp_path)
+    if done.returncode:  # the sources have changed since the release
+        (line,) = done.stderr.splitlines()
+        done = tclearn(*shlex.split(line.rpartition(": tclearn ")[2]), cwd=tmp_path)
+    assert done.returncode == 0, done.stderr
+    assert {path: path.read_bytes() for path in before} == before
+
+
+def test_a_stored_run_keeps_its_test_set_and_names_no_file_outside(stored):
+    scenario = load_run(stored / "runs" / "fedavg").scenario
+    assert scenario.data.test_fraction_ppm == (0 if stored.name == "3c210e3" else 200_000)
+    assert scenario.costs == str(stored / "runs" / "fedavg" / "inputs" / "costs.yaml")

@@ -1,0 +1,118 @@
+"""Charts as files and in pages: every kind is drawn, and no text becomes markup."""
+
+import re
+from html import unescape
+from pathlib import Path
+from typing import get_args
+
+import pytest
+
+from tclearn.reports.chart import (
+    Band,
+    BarChart,
+    Bars,
+    Chart,
+    ChartAxis,
+    Graph,
+    GraphNode,
+    HeatMap,
+    Line,
+    LineChart,
+)
+from tclearn.reports.drawing import Format, svg, write_figures
+from tclearn.reports.palette import KINDS, PALETTE, Role
+from tclearn.reports.vega.lines import line_chart
+from tests.support.reporting import HOSTILE
+
+X, Y = ChartAxis("round", whole=True), ChartAxis("score", 0.0, 1.0, percent=True)
+LINE = Line(
+    HOSTILE, (1, 2, 3), (0.5, None, 0.7), "global", low=(0.4, None, 0.6), high=(0.6, None, 0.8)
+)
+THEORY = Line("", (1, 3), (0.3, 0.3), "faint", "theory")
+MANY = tuple(range(20))
+BAND = Line("b", MANY, (0.5,) * 20, "global", "steps", low=(0.4,) * 20, high=(0.6,) * 20)
+BARS = (
+    Bars(HOSTILE, (1, None), "accepted"),
+    Bars("b", (2, 3), "rejected", low=(1, 2), high=(3, 4)),
+)
+NODES = (
+    GraphNode(HOSTILE, 0, 0, "honest", "global", "circle", HOSTILE),
+    GraphNode("b", 1, 1, "lies", "rejected", "cross"),
+)
+CHARTS: tuple[Chart, ...] = (
+    LineChart("lines", HOSTILE, HOSTILE, X, Y, (LINE, THEORY), (Band(HOSTILE, 1.5, 2),)),
+    LineChart(
+        "log", "", "", X, ChartAxis("loss", log=True), (Line("a", (1, 2), (0.01, 900), "local"),)
+    ),
+    LineChart("band", "", "", X, Y, (BAND,)),
+    BarChart("bars", "", "", X, ChartAxis("n", whole=True), (1, 2), BARS, stacked=True),
+    BarChart("lying", "", "", ChartAxis(""), ChartAxis("n"), ("a", HOSTILE), BARS, lying=True),
+    HeatMap("heat", "", "", X, Y, ("1", HOSTILE), ("r",), ((0.1, None),), Y, ((HOSTILE, ""),)),
+    Graph("graph", "", "", NODES, ((0, 1),)),
+    Graph("nobody", "", "", (), ()),
+    LineChart("nothing", "", "", X, Y, ()),
+    BarChart("no-bars", "", "", X, Y, (), (Bars("a", (), "neutral"),)),
+    HeatMap("no-cells", "", "", X, Y, (), (), (), Y),
+)
+BEGINNINGS = {"svg": b"<svg", "pdf": b"%PDF", "png": b"\x89PNG"}
+
+
+@pytest.mark.parametrize("name", ["\x1b[2J", "\\x1b[2J", "\0", "\ud800", "\uffff", "\\u0000"])
+def test_a_name_that_no_drawing_can_hold_does_not_end_the_program(name: str) -> None:
+    node = GraphNode(name, 0, 0, "honest", "global", "circle", name)
+    drawn = svg(Graph("graph", name, name, (node,), ()), 300)
+    assert "\N{REPLACEMENT CHARACTER}" in drawn
+    assert name not in drawn
+
+
+def test_names_along_an_axis_are_drawn_as_they_are() -> None:
+    names = ("Klinik Süd", 'the "old" one', "it's")
+    bars = (Bars("", (2**70, 2, 3), "accepted"),)
+    drawn = unescape(svg(BarChart("bars", "", "", ChartAxis(""), ChartAxis("n"), names, bars), 900))
+    assert all(name in drawn for name in names)
+
+
+@pytest.mark.parametrize("form", get_args(Format))
+def test_every_kind_of_chart_is_drawn_and_twice_the_same(tmp_path: Path, form: Format) -> None:
+    charts = CHARTS if form == "svg" else CHARTS[:1]
+    first = write_figures(charts, tmp_path / "first", form)
+    second = write_figures(charts, tmp_path / "second", form)
+    assert [path.name for path in first] == [f"{chart.key}.{form}" for chart in charts]
+    for one, other in zip(first, second, strict=True):
+        assert one.read_bytes().startswith(BEGINNINGS[form]), one.name
+        assert form == "pdf" or one.read_bytes() == other.read_bytes(), one.name
+
+
+@pytest.mark.parametrize("chart", CHARTS, ids=lambda chart: chart.key)
+def test_no_text_of_a_chart_becomes_markup_and_no_id_meets_another(chart: Chart) -> None:
+    drawn = svg(chart, 336)
+    assert "<script" not in drawn
+    assert "<img" not in drawn
+    assert all(each.startswith(f"{chart.key}-336-") for each in re.findall(r' id="([^"]*)"', drawn))
+
+
+def test_a_logarithmic_axis_shows_the_values_themselves() -> None:
+    drawn = svg(CHARTS[1], 336)
+    assert all(f">{value}</text>" in drawn for value in ("0.01", "1", "100"))
+
+
+def test_every_role_has_a_colour_on_light_and_on_dark_ground() -> None:
+    assert set(PALETTE) == set(get_args(Role))
+    assert set(KINDS.values()) <= set(PALETTE)
+    assert all(len(each) == 7 for pair in PALETTE.values() for each in pair)
+    dark_of_light: dict[str, str] = {}
+    for light, dark in PALETTE.values():  # a page replaces a light colour by its dark counterpart
+        assert dark_of_light.setdefault(light, dark) == dark
+
+
+def test_equal_lines_all_show() -> None:
+    """The first is the broadest, and the last lies on it."""
+    roles: tuple[Role, ...] = ("series-1", "series-2", "series-3")
+    lines = tuple(Line(role, (4, 5), (1.0, 2.0), role) for role in roles)
+    chart = LineChart("equal", "", "", ChartAxis("hospitals", whole=True), ChartAxis(""), lines)
+    marks = [each["mark"] for each in line_chart(chart)["layer"]]
+    widths = [mark["strokeWidth"] for mark in marks if mark["type"] == "line"]
+    sizes = [mark["size"] for mark in marks if mark["type"] == "point"]
+    assert widths[0] > widths[1] > widths[2] == 2
+    assert sizes[0] > sizes[1] > sizes[2] == 60
+    assert "4.5" not in svg(chart, 600)

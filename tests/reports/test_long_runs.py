@@ -1,0 +1,56 @@
+"""Charts of runs with rollbacks, and of runs too long for one mark per round."""
+
+import pytest
+
+import tclearn
+from tclearn.reports import blocks, run_charts
+from tclearn.reports.animation import ORDINARY_MAX, gather
+from tclearn.reports.chart import ChartAxis, HeatMap
+from tclearn.reports.vega.cells import heat_map
+
+from .test_animation import HOSPITALS, many
+
+
+@pytest.fixture(scope="module")
+def contained(tmp_path_factory):
+    """Accepts a poisoned model at height 5, and goes back to height 4 at height 8."""
+    folder = tmp_path_factory.mktemp("contained") / "run"
+    return tclearn.run("contained", folder, settings=["signature=Ed25519"])
+
+
+def test_the_line_of_the_current_model_follows_a_rollback(contained):
+    current, *_, rollback = next(run_charts.learning_charts(contained)).lines
+    scores = dict(zip(current.x, current.y, strict=True))
+    assert scores[8] == scores[4] != scores[7]
+    assert (rollback.x, rollback.y) == ((8,), (scores[4],))
+
+
+def test_grouped_charts_keep_the_lowest_score_and_all_verdicts(contained, monkeypatch):
+    on_g, _, votes = run_charts.judgement_charts(contained)
+    monkeypatch.setattr(run_charts, "PLACES_MAX", 3)
+    monkeypatch.setattr(run_charts, "POINTS_MAX", 3)
+    grouped, _, summed = run_charts.judgement_charts(contained)
+    assert len(grouped.columns) == len(summed.categories) == 3
+    assert [min(row) for row in grouped.values] == [min(row) for row in on_g.values]
+    assert [sum(each.values) for each in summed.bars] == [sum(each.values) for each in votes.bars]
+    charts = (*run_charts.learning_charts(contained), next(run_charts.traffic_charts(contained)))
+    marked = [line for chart in charts for line in chart.lines if "points" in line.look]
+    assert max(len(line.x) for line in marked) <= 3
+
+
+def test_the_table_of_blocks_keeps_older_blocks_that_are_no_accepted_models(contained, monkeypatch):
+    monkeypatch.setattr(blocks, "ROWS_MAX", 2)
+    rows = blocks.blocks_table(blocks.read_replica(contained.path)).rows
+    assert [row[1].text for row in rows] == ["genesis", "roll-back", "accepted", "end"]
+
+
+def test_a_page_plays_few_ordinary_slots_and_all_special_ones():
+    part = gather(many(100), HOSPITALS, {90: "rejected"}, (70,))
+    assert [each.slot for each in part.slots] == [*range(1, ORDINARY_MAX + 1), 70, 90]
+
+
+@pytest.mark.parametrize(("count", "shown"), [(10, 10), (60, 12)])
+def test_a_heat_map_labels_only_as_many_columns_as_fit(count, shown):
+    axis, columns = ChartAxis(""), tuple(str(100 + each) for each in range(count))
+    chart = HeatMap("key", "", "", axis, axis, columns, ("row",), ((0.5,) * count,), axis)
+    assert len(heat_map(chart, 500)["encoding"]["x"]["axis"]["values"]) == shown

@@ -1,0 +1,239 @@
+"""Pages in a real browser: one of each kind, opened once."""
+
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Browser
+
+from tclearn import load_run, load_study
+from tclearn.analysis.quorums.report import analyse
+from tclearn.analysis.quorums.scenario import scenario_trust
+from tclearn.config.load import parse
+from tclearn.config.rng import stream
+from tclearn.consensus.quorums.analysis import never
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.reports.animation import gather
+from tclearn.reports.document import render
+from tclearn.reports.quorum_graph import picture
+from tclearn.reports.run_report import run_page
+from tclearn.reports.study_report import study_page
+from tclearn.simulation.adversaries.splitting import divided_by
+from tests.support.browser import Opened, chromium, opened
+from tests.support.program import called
+from tests.support.reporting import HOSTILE, make_run, make_study, poison_words, quantile_results
+
+PHONE = {"width": 360, "height": 740}
+TOO_WIDE = """() => document.documentElement.scrollWidth <= innerWidth ? []
+    : [...document.body.querySelectorAll("*")]
+        .filter((each) => each.getBoundingClientRect().right > innerWidth)
+        .map((each) => each.outerHTML.slice(0, 120))"""
+"""The elements that make a page scroll sideways."""
+CONTROLS = "button, select, input, a[href], summary, [onclick], [tabindex]"
+
+
+GRAPHS = {
+    "flat": "scenario: x\nhospitals: 7\n",
+    "organisations": """
+scenario: x
+hospitals: 12
+tags:
+  organisation:
+    a: [hospital-1, hospital-2, hospital-3]
+    b: [hospital-4, hospital-5, hospital-6]
+    c: [hospital-7, hospital-8, hospital-9]
+    d: [hospital-10, hospital-11, hospital-12]
+protocol:
+  rule: quorum-sets
+  quorum_sets:
+    default:
+      threshold: 3
+      inner_sets:
+        - {threshold: 2, validators: [organisation=a]}
+        - {threshold: 2, validators: [organisation=b]}
+        - {threshold: 2, validators: [organisation=c]}
+        - {threshold: 2, validators: [organisation=d]}
+""",
+    "different": """
+scenario: x
+hospitals: [a, b, c, d, e, f]
+protocol:
+  rule: quorum-sets
+  quorum_sets:
+    default: {threshold: 4, validators: [a, b, c, d, e, f]}
+    a: {threshold: 2, validators: [a, b, c]}
+    b: {threshold: 3, validators: [a, b, e, f]}
+""",
+}
+"""Coalitions whose trust graph is played with."""
+
+SHARES = (0.6, 0.15, 0.25)
+"""How many of their hospitals work, fail and lie."""
+
+
+@pytest.fixture(scope="module")
+def browser() -> Iterator[Browser]:
+    with chromium() as found:
+        yield found
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return make_run(tmp_path_factory.mktemp("reported"))
+
+
+@pytest.fixture(scope="module")
+def page(browser: Browser, run: Path) -> Iterator[Opened]:
+    """The page of a sound run."""
+    file = run.parent / "report.html"
+    file.write_text(render(run_page(load_run(run))), "utf-8")
+    assert file.stat().st_size < 1_500_000
+    with opened(browser, file) as found:
+        yield found
+        assert found.troubles == []
+
+
+def use_every_control(found: Opened) -> int:
+    """Use every element that reacts to a person; their number."""
+    controls = found.page.locator(CONTROLS).all()
+    for control in controls:
+        if not control.is_visible():
+            continue
+        match control.evaluate("(element) => element.type || element.localName"):
+            case "select-one":
+                for option in range(control.locator("option").count()):
+                    control.select_option(index=option)
+            case "search":
+                control.fill("nothing like this")
+                control.fill("")
+            case "range":
+                control.fill("500")
+            case _:
+                control.evaluate("(element) => element.click()")
+    return len(controls)
+
+
+def test_no_control_of_any_page_sends_a_request(
+    browser: Browser, page: Opened, run: Path, tmp_path: Path
+) -> None:
+    """The pages are full of hostile words, which stay words."""
+    hostile = tmp_path / "hostile"
+    shutil.copytree(run, hostile)
+    poison_words(hostile)
+    study = make_study(tmp_path, quantile_results(HOSTILE))
+    pages = {
+        "run": render(run_page(load_run(hostile))),
+        "study": render(study_page(load_study(study))),
+    }
+    assert called("quorums", "quickstart", "--html", tmp_path / "quorums.html")[0] == 0
+    pages["quorums"] = (tmp_path / "quorums.html").read_text("utf-8")
+    assert use_every_control(page) > 20
+    assert page.troubles == []
+    for name, text in pages.items():
+        file = tmp_path / f"{name}.html"
+        file.write_text(text, "utf-8")
+        with opened(browser, file, viewport=PHONE, color_scheme="dark") as found:
+            assert use_every_control(found) > 0
+            assert found.page.evaluate("window.hacked") is None
+            assert found.page.locator("img").count() == 0
+            assert name == "quorums" or HOSTILE in found.page.inner_text("body")
+            assert found.page.evaluate(TOO_WIDE) == []
+            assert found.troubles == []
+
+
+def test_the_first_screen_tells_the_story_the_verdict_and_the_convicted(page: Opened) -> None:
+    header = page.page.locator("header")
+    assert "hospital-3 poisoned round 3; it was refused by 4 of 4." in header.inner_text()
+    assert header.locator(".verdict strong").inner_text() == "Audit: VALID · As expected"
+    assert "proven faulty\nnobody" in header.inner_text()
+    assert header.bounding_box()["height"] < 720  # type: ignore[index]  # it has a box
+
+
+def test_a_chart_is_recoloured_on_dark_ground_and_describes_its_points(page: Opened) -> None:
+    point = page.page.locator("[data-chart=accuracy] .large path[role=graphics-symbol]").first
+    light = point.evaluate("(each) => getComputedStyle(each).fill")
+    page.page.emulate_media(color_scheme="dark")
+    assert point.evaluate("(each) => getComputedStyle(each).fill") != light
+    page.page.emulate_media(color_scheme="light")
+    point.scroll_into_view_if_needed()
+    point.hover()
+    assert "proposed by hospital-1" in page.page.locator(".hint").inner_text()
+
+
+def test_the_animation_steps_plays_and_pauses(page: Opened) -> None:
+    view = page.page.locator("#animation-view")
+    slider = view.locator("input[type=range]")
+    view.locator("#slot-choice").select_option(index=2)
+    assert slider.input_value() == "0"
+    page.page.get_by_role("button", name="One step forward").click()
+    here = int(slider.input_value())
+    page.page.get_by_role("button", name="Play").click()
+    script = "(here) => Number(document.querySelector('input[type=range]').value) > here"
+    page.page.wait_for_function(script, arg=here)
+    page.page.get_by_role("button", name="Pause").click()
+    slider.focus()
+    page.page.keyboard.press("End")
+    assert page.page.locator(".hospital[data-state=records][data-type=rejected]").count() == 4
+
+
+def test_messages_of_an_animation_are_read_as_they_were_written(page: Opened) -> None:
+    vote = {"kind": "vote", "by": "a", "slot": 1}
+    events = [
+        {"time_us": 5, "event": "send", "at": "a", "bytes": 300} | vote,
+        {"time_us": 9, "event": "deliver", "at": "b", "from": "a"} | vote,
+        {"time_us": 2_000_000_000_000, "event": "deliver", "at": "c", "from": "a"} | vote,
+    ]
+    part = gather(events, ("a", "b", "c"), {}, ())
+    assert part is not None
+    found = page.page.evaluate("(data) => tclearn.animation.unpack(data)", part.slots[0].messages)
+    ways = [(each["from"], each["to"], each["start"], each["end"]) for each in found["messages"]]
+    assert ways == [(0, 1, 0, 4), (0, 2, 0, 1_999_999_999_995)]
+    assert found["sendings"][0]["size"] == 300
+
+
+def test_the_policy_of_a_page_stops_scripts_and_requests(
+    browser: Browser, run: Path, tmp_path: Path
+) -> None:
+    text = (run.parent / "report.html").read_text("utf-8")
+    added = tmp_path / "added.html"
+    words = "<script>window.hacked=1</script><img src=x onerror='window.hacked=1'></main>"
+    added.write_text(text.replace("</main>", words, 1), "utf-8")
+    with opened(browser, added) as found:
+        assert found.page.evaluate("window.hacked") is None
+        said = found.page.evaluate("fetch('http://127.0.0.1:9/').then(() => 1, () => 'refused')")
+        assert said == "refused"
+        refused = [each for each in found.troubles if "Content Security Policy" in each]
+        assert len(refused) >= 3
+
+
+@pytest.mark.parametrize("name", ["flat", "organisations", "different"])
+def test_a_trust_graph_says_of_any_failures_and_lies_what_python_says(
+    browser: Browser, name: str, tmp_path: Path
+) -> None:
+    graph = scenario_trust(parse(GRAPHS[name], "x.yaml"))
+    file = tmp_path / "trust.html"
+    file.write_text(picture(analyse(graph, lambda: never)), "utf-8")
+    nodes = [each.node for each in graph.members]
+    sets = {node: found for node, found in graph.quorum_sets.items() if found is not None}
+    chance = stream(1, name)
+    cases = [[int(each) for each in chance.choice(3, len(nodes), p=SHARES)] for _ in range(60)]
+    with opened(browser, file) as found:
+        play = "cases => cases.map(each => tclearn.trust.judge(tclearn.data('trust-data'), each))"
+        answers = found.page.evaluate(play, cases)
+        for deeds, answer in zip(cases, answers, strict=True):
+            honest, failed, liars = (
+                frozenset(n for n, deed in zip(nodes, deeds, strict=True) if deed == wanted)
+                for wanted in range(3)
+            )
+            halted = {node for node, out in zip(nodes, answer["halted"], strict=True) if out}
+            assert halted == honest - greatest_quorum(honest, sets), deeds
+            left = {node: sets[node] for node in nodes if node not in failed}
+            split = divided_by(liars, left, deletion=True) is not None
+            assert (answer["sides"] is not None) == split, deeds
+        button = found.page.locator(".trust-stage button").first
+        button.click()
+        assert button.get_attribute("data-deed") == "fails"
+        button.click()
+        assert button.get_attribute("data-deed") == "lies"
+        assert found.troubles == []

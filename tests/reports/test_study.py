@@ -1,0 +1,121 @@
+"""The report of a study: what goes into which chart."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from tclearn.reports.chart import BarChart, HeatMap, LineChart
+from tclearn.reports.page_parts import Choice, Part
+from tclearn.reports.study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
+from tclearn.reports.study_thresholds import threshold_parts
+from tests.support.reporting import HOSTILE, quantile_results, threshold_results
+
+
+def one(parts: Iterator[Part]) -> Any:
+    (found,) = parts
+    return found
+
+
+def test_thresholds_are_drawn_against_the_number_of_hospitals_with_theory_beside_them() -> None:
+    chart = one(threshold_parts(threshold_results()))
+    assert isinstance(chart, LineChart)
+    lines = {(line.name, line.look): line for line in chart.lines}
+    assert lines["majority", "points"].x == (4.0, 7.0)
+    assert lines["majority", "points"].y == (1 / 4, 2 / 7)
+    assert lines["theory", "theory"].y == (1 / 4, 2 / 7)
+    assert lines["a third", "theory"].y == (1 / 3, 1 / 3)
+
+
+def test_rates_are_drawn_against_the_share_of_faulty_hospitals() -> None:
+    choice = one(rate_parts(threshold_results()))
+    assert isinstance(choice, Choice)
+    assert choice.axes == (("protocol.name", ("majority", "scp")),)
+    chart = choice.charts[0][1]
+    assert isinstance(chart, LineChart)
+    line = next(each for each in chart.lines if each.name == "7 hospitals")
+    assert line.x == (2 / 7, 3 / 7)
+    assert line.y == (1.0, 0.0)
+    assert line.low == (0.8, 0.0)
+    theory = [each for each in chart.lines if each.look == "theory"]
+    assert [each.x for each in theory] == [(1.5 / 4, 1.5 / 4), (2.5 / 7, 2.5 / 7)]
+
+
+def test_without_an_axis_of_sizes_thresholds_are_bars() -> None:
+    results = threshold_results()
+    results["axes"] = [each for each in results["axes"] if each["name"] != "hospitals"]
+    for each in results["thresholds"]:
+        del each["axes"]["hospitals"]
+    chart = one(threshold_parts(results))
+    assert chart.categories == ("majority", "majority", "scp", "scp")
+    assert chart.bars[0].values == (1, 2, 1, 2)
+
+
+def test_quantiles_are_drawn_along_the_longest_axis_of_numbers_in_milliseconds() -> None:
+    choice = one(estimate_parts(quantile_results()))
+    assert [values for values, _ in choice.charts] == [("0",), ("0.1",)]
+    chart = choice.charts[0][1]
+    assert chart.y.title == "latency, milliseconds"
+    assert {line.name for line in chart.lines} == {"majority", "scp"}
+    assert chart.lines[0].x == (4, 7, 10)
+    assert chart.lines[0].y == (400.0, 700.0, 1000.0)
+
+
+def test_two_axes_make_a_heat_map() -> None:
+    choice = one(heat_map_parts(quantile_results()))
+    chart = choice.charts[0][1]
+    assert isinstance(chart, HeatMap)
+    assert chart.columns == ("4", "7", "10")
+    assert chart.rows == ("majority", "scp")
+    assert chart.values[0] == (400.0, 700.0, 1000.0)
+
+
+def test_a_cell_that_is_missing_is_a_gap() -> None:
+    results = quantile_results()
+    results["cells"] = [each for each in results["cells"] if each["id"] != "c0"]
+    chart = one(heat_map_parts(results)).charts[0][1]
+    assert chart.values[0][0] is None
+
+
+def test_names_of_figures_differ_whatever_the_labels_are() -> None:
+    results = threshold_results()
+    choice = one(rate_parts(results))
+    keys = [chart.key for _, chart in choice.charts]
+    assert keys == ["rates-01-majority", "rates-02-scp"]
+    hostile = quantile_results("../../" + HOSTILE)
+    keys = [chart.key for _, chart in one(heat_map_parts(hostile)).charts]
+    assert len(set(keys)) == len(keys)
+    assert all("/" not in key and "<" not in key for key in keys)
+
+
+def test_a_study_of_no_cells_draws_nothing() -> None:
+    results = {**quantile_results(), "cells": []}
+    assert list(rate_parts(results)) == []
+    assert list(estimate_parts(results)) == []
+    assert list(heat_map_parts(results)) == []
+
+
+def test_every_other_measure_that_differs_can_be_chosen() -> None:
+    results = quantile_results()
+    for number, cell in enumerate(results["cells"]):
+        cell["measures"] = {
+            "messages": {"mean": number, "low": number - 1, "high": number + 1},
+            "agreement": {"held": number % 3, "violated": 2, "undecided": 0},
+            "termination": {"held": 20, "violated": 0, "undecided": 0},
+        }
+    choice = one(other_parts(results))
+    assert choice.axes[0] == ("measure", ("agreement", "messages"))
+    charts = dict(choice.charts)
+    assert charts["messages", "0"].lines[0].y == (0, 4, 8)
+    assert charts["messages", "0"].lines[0].low == (-1, 3, 7)
+    assert charts["agreement", "0"].lines[0].y == (0.0, 1 / 3, 0.5)
+    assert list(other_parts(threshold_results())) == []
+
+
+def test_names_have_no_order_and_are_drawn_as_bars_with_their_intervals() -> None:
+    results = quantile_results()
+    results["axes"] = [{"name": "protocol.name", "values": ["majority", "scp"]}]
+    results["cells"] = [each for each in results["cells"] if each["id"] in ("c0", "c2")]
+    chart = one(estimate_parts(results))
+    assert isinstance(chart, BarChart)
+    assert chart.categories == ("majority", "scp")
+    assert chart.bars[0].values == (400.0, 400.0)
+    assert chart.bars[0].low == (360.0, 360.0)

@@ -1,0 +1,117 @@
+"""Updates are judged one by one: an attacker is contained and named, and no leader can cheat."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tclearn.analysis.replay.audit import audit_by_replay
+from tclearn.config.errors import MisfitError
+from tclearn.config.load import parse
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.reputation import refusal_of
+from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
+from tclearn.simulation.coalition.bootstrap import found as founded
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.hospital.validation import COMBINED_REASON
+from tclearn.simulation.coalition.learning.learner import Learner
+from tests.support.engine import MADE_BY, faults, run
+
+ADMITTING = """
+hospitals: 5
+rounds: 6
+data: {test_fraction: 20 %}
+training: {epochs: 2, scheme: fedavg}
+admission: {}
+combination: {}
+"""
+ATTACK = "{kind: poison, hospital: hospital-5, attack: sign-flip, from_round: 2, factor: 20}"
+
+
+def test_one_hospital_no_longer_stops_all_and_is_named(tmp_path: Path) -> None:
+    found = run(tmp_path, ADMITTING, faults=faults(ATTACK), made_by=None)
+    assert found.types == [*["accepted"] * 4, "membership", *["accepted"] * 2, "end"]
+    assert found.outcome.rounds[4].about == "quarantine of hospital-5"
+    assert set(found.verdicts.values()) == {"held"}
+    assert found.outcome.quarantined_honest == ()
+    assert found.outcome.on_test is not None
+    assert found.outcome.on_test.coalition > 900_000
+    name = refusal_of(found.coalition.nodes[-1])
+    for block in list(found.blocks("hospital-1"))[2:5]:  # rounds 2 to 4
+        assert isinstance(block.core.body, ModelCandidate)
+        assert len(block.core.body.updates) == 4
+        assert all((name, 1) in verdict.scores for verdict in block.seal.verdicts)
+    report = audit_by_replay(found.folder, "L5")
+    assert (report.findings, report.unchecked) == ((), ())
+
+
+def test_without_admission_the_same_hospital_stops_all(tmp_path: Path) -> None:
+    text = ADMITTING.replace("admission: {}\ncombination: {}\n", "")
+    found = run(tmp_path, text, faults=faults(ATTACK))
+    assert found.types.count("rejected") >= 4
+    assert not any(row.about for row in found.outcome.rounds)
+
+
+def test_whoever_points_away_from_the_root_counts_nothing(tmp_path: Path) -> None:
+    text = ADMITTING.replace("admission: {}\ncombination: {}", "combination: {rules: [trust-root]}")
+    with pytest.raises(MisfitError, match=r"root_fraction.*such as '5 %'"):
+        run(tmp_path / "rootless", text)
+    rooted = text.replace("{test_fraction: 20 %}", "{test_fraction: 20 %, root_fraction: 5 %}")
+    found = run(tmp_path, rooted, faults=faults(ATTACK), made_by=None)
+    assert found.types == [*["accepted"] * 6, "end"]
+    assert found.outcome.on_test is not None
+    assert found.outcome.on_test.coalition > 900_000
+    report = audit_by_replay(found.folder, "L5")
+    assert (report.findings, report.unchecked) == ((), ())
+
+
+@pytest.mark.parametrize("seed", [4, 6, 14])
+def test_hospitals_that_are_unlike_are_not_taken_for_attackers(seed: int) -> None:
+    """Some have almost no patients of a class; with bounds by class alone two were quarantined."""
+    unlike = f"""
+scenario: unlike
+seed: {seed}
+rounds: 12
+hospitals: 5
+data: {{partition: dirichlet, alpha: 0.5}}
+training: {{scheme: fedavg}}
+signature: Ed25519
+admission: {{}}
+"""
+    scenario = parse(unlike, "unlike.yaml")
+    outcome = learn(scenario, founded(scenario, MADE_BY))
+    assert outcome.quarantined_honest == ()
+    assert outcome.accepted_count >= 11
+
+
+class _Cheat:
+    """The learning side of a leader that puts another model beside true updates."""
+
+    def __init__(self, learner: Learner) -> None:
+        self._learner = learner
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._learner, name)
+
+    def admitted(self, *given: Any) -> Any:
+        """What the round makes, with every weight turned around."""
+        made, fates = self._learner.admitted(*given)
+        assert made is not None
+        return self._learner.spoiled(made), fates
+
+
+def test_a_leader_that_combines_otherwise_is_refused(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    original = ClearAggregation._admit
+
+    def admit(self: ClearAggregation, parts: Any) -> Any:
+        with monkeypatch.context() as patch:
+            if self._slot.leader == "hospital-2":
+                patch.setattr(self._slot, "learner", _Cheat(self._slot.learner))
+            return original(self, parts)
+
+    monkeypatch.setattr(ClearAggregation, "_admit", admit)
+    found = run(tmp_path, ADMITTING, rounds=3)
+    assert found.types[:3] == ["accepted", "rejected", "accepted"]
+    assert found.outcome.rounds[1].reject_reasons == {COMBINED_REASON: 5}

@@ -1,0 +1,120 @@
+"""The reported epsilon covers every update that left a hospital, whatever happens to the run."""
+
+import json
+import os
+import random
+from collections import Counter
+from functools import cache
+
+import pytest
+
+from tclearn.config.load import parse
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.learning.learner import Learner
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.coalition.wire.signer import Signer
+from tclearn.simulation.engine.directory import RunDirectory
+from tests.support.engine import MADE_BY, crash, faults, run, status_of
+from tests.support.places import CAMPAIGN
+
+dp_accounting = pytest.importorskip("dp_accounting")
+
+PRIVACY = {"epsilon": 4, "delta": 0.001}
+LIVES = 1000 if CAMPAIGN else 4
+
+
+class KilledError(Exception):
+    pass
+
+
+@cache
+def reference_epsilon(noise, sampling, steps, delta):
+    """By dp-accounting's distributions directly, on a finer grid than `fl.accountant` uses."""
+    step = dp_accounting.pld.privacy_loss_distribution.from_gaussian_mechanism(
+        noise, sampling_prob=sampling, value_discretization_interval=5e-4
+    )
+    return step.self_compose(steps).get_epsilon_for_delta(delta)
+
+
+def life(chance):
+    notices = [
+        {"kind": kind, "hospital": hospital, "from_round": chance.randint(1, 4)}
+        for kind, hospital in (("join", "hospital-5"), ("leave", "hospital-1"))
+        if chance.random() < 0.5
+    ]
+    at_us = chance.randrange(1_000_000)
+    down = crash(f"hospital-{chance.randint(2, 4)}", at_us, at_us + chance.randrange(1, 9_000_000))
+    return {
+        "scenario": "life",
+        "seed": chance.randrange(2**32),
+        "rounds": 4,
+        "signature": "Ed25519",
+        "model": {"kind": "logistic"},
+        "data": {"test_fraction": 0},
+        "training": {"epochs": 1, "scheme": chance.choice(["fedavg", "sequential"])},
+        "privacy": PRIVACY,
+        "ledger": {"barrier_every": 2},
+        "notices": notices,
+        "faults": [down] if chance.random() < 0.7 else [],
+    }
+
+
+@pytest.mark.parametrize("seed", range(LIVES))
+def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, monkeypatch):
+    """Updates are counted where they are signed, including those that a kill undoes."""
+    chance, signed, sign = random.Random(seed), set(), Signer.sign_update
+
+    def counted(signer, slot, parent, base, entry):
+        signed.add(entry)
+        return sign(signer, slot, parent, base, entry)
+
+    def kill(row):
+        if row.height == killed_at:
+            raise KilledError
+
+    monkeypatch.setattr(Signer, "sign_update", counted)
+    for name in ("fsync", "fdatasync"):
+        monkeypatch.setattr(os, name, lambda _: None)
+    scenario, killed_at = parse(json.dumps(life(chance)), "life.yaml"), chance.randint(3, 6)
+    coalition, directory = found(scenario, MADE_BY), RunDirectory(tmp_path / "run")
+    directory.create("", {"replicas": None})
+    try:
+        outcome = simulate(scenario, coalition, directory, kill, lambda: None)
+    except KilledError:
+        barrier = directory.go_back()
+        outcome = simulate(
+            scenario, coalition, directory, lambda _: None, lambda: None, None, barrier
+        )
+    privacy, counts = coalition.plan.privacy, Counter(entry.author for entry in signed)
+    assert counts.keys() == outcome.privacy_loss.epsilon.keys()
+    for hospital, count in counts.items():
+        true = reference_epsilon(
+            privacy.noise, privacy.sampling, count * privacy.steps, privacy.delta
+        )
+        assert (
+            true <= outcome.privacy_loss.epsilon[hospital] <= min(true + 0.01, PRIVACY["epsilon"])
+        )
+
+
+def with_extra_turns(folder):
+    """A hospital is quarantined, so that the others lead more often than planned."""
+    poisoner = "{kind: poison, hospital: hospital-2, attack: nan}"
+    return run(
+        folder, rounds=8, privacy=PRIVACY, protocol={"quarantine_after": 1}, faults=faults(poisoner)
+    )
+
+
+def test_a_hospital_whose_budget_is_spent_sends_nothing_more(tmp_path):
+    done = with_extra_turns(tmp_path)
+    assert {line["reason"] for line in done.lines("abstain")} == {"privacy budget spent"}
+    assert max(Counter(row.instance for row in done.outcome.updates).values()) == 2
+    assert done.verdicts["budget"] == done.verdicts["termination"] == "held"
+    assert not done.report.findings
+
+
+def test_a_run_fails_if_a_hospital_ignores_its_budget(tmp_path, monkeypatch):
+    monkeypatch.setattr(Learner, "charge", lambda *_: True)
+    done = with_extra_turns(tmp_path)
+    assert done.outcome.unexpected == ("budget",)
+    assert max(done.outcome.privacy_loss.epsilon.values()) > PRIVACY["epsilon"]
+    assert status_of(done.outcome) == 1

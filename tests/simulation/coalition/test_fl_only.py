@@ -1,0 +1,122 @@
+"""Learning alone and whole runs: the same models, verdicts and decisions, to the bit."""
+
+from random import Random
+from typing import Any
+
+import pytest
+
+from tclearn.config.load import load, parse, resolved_yaml
+from tclearn.config.scenario import Scenario
+from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.fl_only import learn, why_not
+from tclearn.simulation.coalition.monitor.recorder import Recorder
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import MemoryRun
+from tests.support.engine import MADE_BY, faults
+from tests.support.places import CAMPAIGN
+
+SEEDS = range(200 if CAMPAIGN else 6)
+ATTACKS = (
+    "attack: label-flip",
+    "attack: sign-flip, factor: 10",
+    "attack: gaussian, sigma: 1",
+    "attack: nan",
+    "attack: within",
+    "attack: within, accepts: true",
+    "attack: missed-class, missed: malignant, called: benign",
+    "attack: backdoor, trigger: {mean texture: 3}, called: benign",
+)
+JOINT = ("attack: mimic", "attack: a-little", "attack: min-max", "attack: inner-product, factor: 3")
+
+
+def by_chance(seed: int) -> Scenario:
+    """A scenario in which nothing but learning goes wrong."""
+    chance = Random(seed)
+    scheme = chance.choice(["sequential", "fedavg"])
+    hospitals = chance.randint(4, 7)
+    attacks = ATTACKS if scheme == "sequential" else ATTACKS + JOINT
+    found: dict[str, Any] = {
+        "scenario": "by-chance",
+        "seed": seed,
+        "rounds": chance.randint(3, 8),
+        "hospitals": hospitals,
+        "protocol": {
+            "name": chance.choice(["scp", "majority", "pbft"]),
+            "quarantine_after": chance.randint(0, 2),
+        },
+        "data": chance.choice([{}, {"partition": "dirichlet", "alpha": 0.3}]),
+        "model": chance.choice([{"kind": "logistic"}, {"kind": "mlp", "hidden": [5]}]),
+        "training": {"scheme": scheme, "epochs": 1, "momentum": chance.choice([0, 0.5])},
+        "signature": "Ed25519",
+        "faults": faults(
+            *(
+                f"{{kind: poison, hospital: hospital-{number}, {chance.choice(attacks)}}}"
+                for number in range(1, chance.randint(1, 3))
+            ),
+            f"{{kind: bias, hospital: hospital-{hospitals}, verdict: reject}}",
+        ),
+    }
+    if scheme == "fedavg" and chance.random() < 0.7:
+        found |= {"admission": {}, "combination": {"declared_faulty": 1}}
+    return parse(str(found).replace("True", "true"), "by-chance.yaml")
+
+
+def played(scenario: Scenario, *, whole: bool) -> tuple[list[Any], Outcome]:
+    """What a run decides, slot by slot, and its outcome."""
+    decided: list[Any] = []
+    appended = Recorder.appended
+
+    def noted(self: Recorder, block: Block, time_us: int) -> Any:
+        body, core = block.core.body, block.core
+        if core.height > len(decided):
+            model = body.model.tensors if isinstance(body, ModelCandidate) else type(body).__name__
+            decided.append((core.type, core.proposer, model))
+        return appended(self, block, time_us)
+
+    coalition = found(scenario, MADE_BY)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Recorder, "appended", noted)
+        if whole:
+            return decided, simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
+        return decided, learn(scenario, coalition)
+
+
+def check_equal(scenario: Scenario) -> None:
+    assert why_not(scenario) is None
+    alone, of_alone = played(scenario, whole=False)
+    together, of_whole = played(scenario, whole=True)
+    assert alone == together, resolved_yaml(scenario)
+    said, heard = (
+        {(row.slot, row.instance): (row.accept, row.reason, row.local_score) for row in each}
+        for each in (of_alone.verdicts, of_whole.verdicts)
+    )
+    assert said == heard
+    assert of_alone.on_test == of_whole.on_test
+    assert of_alone.quarantined_honest == of_whole.quarantined_honest
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_learning_alone_is_what_a_whole_run_learns(seed: int) -> None:
+    check_equal(by_chance(seed))
+
+
+@pytest.mark.parametrize("name", ["quickstart", "one-stops-all"])
+def test_so_it_is_in_the_library(name: str) -> None:
+    check_equal(load(name, ["rounds=7", "signature=Ed25519", "proof=none"]))
+
+
+@pytest.mark.parametrize(
+    ("name", "sentence"),
+    [
+        ("framed-hospital", "faults.0: 'frame' is a fault of messages or proofs"),
+        ("masked-round", "protection: key exchange and secure aggregation need a full run"),
+        ("norm-proof", "proof: norm proofs need a full run"),
+        ("contained", "notices: votes on them need a full run"),
+        ("authority-lies", "protocol: these quorum sets need more than a count of verdicts"),
+    ],
+)
+def test_what_is_more_than_learning_is_named(name: str, sentence: str) -> None:
+    assert why_not(load(name)) == sentence

@@ -1,0 +1,145 @@
+"""Rules, attacks and checks of one's own: what they are given, and what is said of wrong ones."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import numpy as np
+import pytest
+import torch
+
+from tclearn.config.plugins import OwnCodeError
+from tclearn.fl.aggregation.rules import Setting, check_chain, combined
+from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
+from tclearn.fl.collusion import AttackerKnowledge
+from tclearn.fl.data import Samples
+from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
+from tclearn.simulation.coalition.learning.plugins import attacks_of, check_of, rule_of
+from tests.support.own_code import EXAMPLES, allowed, written
+
+LEARNING = str(EXAMPLES / "learning.py")
+UPDATES = torch.tensor([[1.0, 2.0], [1.5, 2.5], [2.0, 1.0], [90.0, -90.0]])
+MODEL = ModelSpec("logistic", 2, 2)
+PATIENTS = Samples(
+    np.array([[0.0, 1.0], [2.0, 0.5], [0.5, 3.0]], dtype=np.float32), np.array([0, 0, 1])
+)
+
+
+@pytest.fixture(autouse=True)
+def _allowed() -> Iterator[None]:
+    with allowed():
+        yield
+
+
+def test_a_rule_follows_built_in_ones_and_gives_one_step() -> None:
+    chain = ("clip", rule_of(LEARNING, last=True))
+    check_chain(chain, 4, 1)
+    found = combined(chain, UPDATES, Setting(1))
+    assert found.shape == (2,)
+    assert found.abs().max() < 3, "the one that is far from the median has no say"
+
+
+def test_in_front_of_another_rule_a_file_mixes(tmp_path: Path) -> None:
+    file = written(tmp_path, "mine.py", "def mix(updates, faulty):\n    return updates[:2]\n")
+    chain = (rule_of(file, last=False), "mean")
+    check_chain(chain, 4, 1)
+    torch.testing.assert_close(combined(chain, UPDATES, Setting()), torch.tensor([1.25, 2.25]))
+
+
+ATTACKS = """
+def poison_data(features, labels, chance):
+    rows = torch.randperm(len(labels), generator=chance)[:2]
+    return features[rows] + 1, 1 - labels[rows]
+
+def poison_update(update, chance):
+    return -update
+
+def collude(own, honest):
+    return own.mean(0) + honest.sum(0)
+
+def doubled(update, chance):
+    return 2 * update
+"""
+
+
+def test_a_file_attacks_data_updates_and_rounds_and_one_is_meant_by_its_name(
+    tmp_path: Path,
+) -> None:
+    file = written(tmp_path, "mine.py", "import torch\n" + ATTACKS)
+    data, update, together = attacks_of(file)
+    before = PATIENTS.features.copy()
+    poisoned = [poison_samples(data, PATIENTS, 2, seed) for seed in (3, 3, 4)]
+    assert [len(each) for each in poisoned] == [2, 2, 2]
+    assert (poisoned[0].features == poisoned[1].features).all(), "chance follows from the seed"
+    assert (PATIENTS.features == before).all()
+    assert poison_samples(update, PATIENTS, 2, 1) is PATIENTS
+    assert poison_delta(update, UPDATES[0], 1).tolist() == [-1, -2]
+    scene = AttackerKnowledge(UPDATES[:2], UPDATES[2:3], lambda each: each)  # type: ignore[arg-type, return-value]
+    assert collude(together, scene).tolist() == [4.5, 5.5]
+    (named,) = attacks_of(f"{file}:doubled")
+    assert poison_delta(named, UPDATES[0], 1).tolist() == [2, 4]
+
+
+def test_hospitals_that_name_one_file_collude() -> None:
+    """Their attacks are equal, by which a round knows who acts together."""
+    assert attacks_of(LEARNING) == attacks_of(LEARNING)
+    assert isinstance(attacks_of(LEARNING)[0], Attack)
+
+
+WRONG_RULES = {
+    "return updates": "expected 2 numbers from combine, found Tensor of shape [4, 2]",
+    "return updates[0] / 0": "expected finite numbers from combine, found 2 of 2 infinite",
+    "return torch.randn(2)": "expected the same result in every hospital from combine, found one",
+    "return 'mean'": "expected 2 numbers from combine, found 'mean'",
+}
+
+
+@pytest.mark.parametrize("line", WRONG_RULES)
+def test_what_is_wrong_with_a_rule_is_told_with_its_line(line: str, tmp_path: Path) -> None:
+    text = f"import torch\n\ndef combine(updates, faulty):\n    {line}\n"
+    rule = rule_of(written(tmp_path, "mine.py", text), last=True)
+    with pytest.raises(OwnCodeError) as caught:
+        rule.run(UPDATES, Setting())
+    assert str(caught.value).startswith(f"mine.py:3: {WRONG_RULES[line]}")
+
+
+WRONG_DATA = {
+    "return features": "expected features and labels from poison_data, found Tensor of shape",
+    "return features[:1], labels": "expected 1 numbers from poison_data, found Tensor of shape [3]",
+    "return features, labels + 5": "expected rows with labels of 0 to 1 from poison_data, found 3",
+}
+
+
+@pytest.mark.parametrize("line", WRONG_DATA)
+def test_what_is_wrong_with_an_attack_on_data_is_told(line: str, tmp_path: Path) -> None:
+    text = f"def poison_data(features, labels, chance):\n    {line}\n"
+    (attack,) = attacks_of(written(tmp_path, "mine.py", text))
+    with pytest.raises(OwnCodeError) as caught:
+        poison_samples(attack, PATIENTS, 2, 1)
+    assert str(caught.value).startswith(f"mine.py:1: {WRONG_DATA[line]}")
+
+
+def test_a_function_says_by_its_first_parameter_what_it_attacks(tmp_path: Path) -> None:
+    file = written(tmp_path, "mine.py", "\n\ndef harm(model):\n    return model\n")
+    with pytest.raises(OwnCodeError, match=r"^mine.py:3: expected a first parameter 'features', "):
+        attacks_of(f"{file}:harm")
+
+
+def test_a_check_sees_the_candidate_and_the_model_in_force(tmp_path: Path) -> None:
+    one, other = (initial_weights(MODEL, seed) for seed in (1, 2))
+    assert check_of(LEARNING)(MODEL, one, to_bytes(one), PATIENTS)
+    text = """
+    def check(model, before, patients):
+        features, labels = patients
+        return (model(features) != before(features)).any()
+
+    def unsure(model, before, patients):
+        return model(patients[0])
+    """
+    file = written(tmp_path, "mine.py", text)
+    assert check_of(file)(MODEL, one, to_bytes(other), PATIENTS)
+    assert not check_of(file)(MODEL, one, to_bytes(one), PATIENTS)
+    assert not check_of(file)(MODEL, one, b"", PATIENTS), "before the first model it is its own"
+    with pytest.raises(
+        OwnCodeError, match=r"^mine.py:6: expected true or false from unsure, found"
+    ):
+        check_of(f"{file}:unsure")(MODEL, one, b"", PATIENTS)

@@ -1,0 +1,113 @@
+"""Differential privacy in whole runs: what is promised is kept, told, and proven to be short."""
+
+from pathlib import Path
+
+import pytest
+
+from tclearn.config.errors import MisfitError, ScenarioError
+from tclearn.config.load import parse
+from tclearn.ledger.audit import Judgement, audit_run
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.runs.summary_text import privacy_words
+from tests.support.engine import MADE_BY
+
+from .test_fl_only import check_equal
+
+pytest.importorskip("dp_accounting")
+
+PRIVATE = """
+scenario: private
+seed: 3
+rounds: 2
+hospitals: 4
+signature: Ed25519
+model: {kind: logistic}
+training: {epochs: 1, scheme: fedavg}
+privacy: {level: %s, epsilon: 8}
+"""
+
+
+def run(folder: Path, text: str) -> Outcome:
+    made, directory = parse(text, "private.yaml"), RunDirectory(folder / "run")
+    directory.create("", {"replicas": None})
+    return simulate(made, found(made, MADE_BY), directory, lambda _: None, lambda: None)
+
+
+@pytest.mark.parametrize("level", ["record", "hospital"])
+def test_noise_is_the_same_in_a_whole_run_and_in_learning_alone(level: str) -> None:
+    check_equal(parse(PRIVATE % level, "private.yaml"))
+
+
+def test_a_noised_update_still_proves_its_bound(tmp_path: Path) -> None:
+    outcome = run(tmp_path, PRIVATE % "hospital" + "proof: {norm_bound: 20}\n")
+    assert outcome.accepted_count == 2
+    assert not any(row.origin.over_bound for row in outcome.updates)
+    assert audit_run(tmp_path / "run").judgement is Judgement.VALID
+    assert outcome.privacy_loss is not None
+    assert min(outcome.privacy_loss.epsilon.values()) > 7.9
+    assert max(outcome.privacy_loss.epsilon.values()) <= 8
+
+
+def test_who_hands_in_more_often_gives_more_away(tmp_path: Path) -> None:
+    """Of five rounds that four hospitals take turns in, one has two."""
+    text = PRIVATE.replace("rounds: 2", "rounds: 5").replace("fedavg", "sequential")
+    outcome = run(tmp_path, text % "record")
+    assert outcome.privacy_loss is not None
+    first, *others = sorted(outcome.privacy_loss.epsilon.values(), reverse=True)
+    assert first <= 8
+    assert max(others) < first
+
+
+@pytest.mark.parametrize(
+    ("changed", "more", "sentence"),
+    [
+        ("level: hospital", "proof: {norm_bound: 1}", "at least .* the length of a noised update"),
+        ("level: patient", "", "the data identify no patients"),
+        ("epsilon: 0.05", "", "needs noise .* overwhelms the gradients"),
+        ("epsilon: 0.000001", "", "needs noise .* overwhelms the gradients"),
+    ],
+)
+def test_what_cannot_be_had_is_refused(changed: str, more: str, sentence: str) -> None:
+    text = (PRIVATE % "record").replace(
+        "level: record" if "level" in changed else "epsilon: 8", changed
+    )
+    with pytest.raises(MisfitError, match=sentence):
+        found(parse(text + more, "private.yaml"), MADE_BY)
+
+
+@pytest.mark.parametrize(
+    "more",
+    ["data: {prepare: {fit: federated, impute: mean}}", "data: {source: scanners}\nreview: {}"],
+)
+def test_training_rows_may_not_leave_a_hospital_without_noise(more):
+    with pytest.raises(ScenarioError, match="no epsilon would hold"):
+        parse(PRIVATE % "record" + more, "private.yaml")
+
+
+def loss_with_visits(keys):
+    text = PRIVATE.replace("level: %s, epsilon: 8", keys) + "data: {source: ageing}"
+    scenario = parse(text, "private.yaml")
+    coalition = found(scenario, MADE_BY)
+    return learn(scenario, coalition).privacy_loss, coalition.cohort
+
+
+def test_patients_are_the_default_unit_and_determine_delta():
+    loss, cohort = loss_with_visits("epsilon: 2")
+    assert loss.delta == 0.1 / min(len(set(share.train.patients)) for share in cohort.shares)
+    assert privacy_words(loss).startswith(
+        f"epsilon 2.00 of each patient, delta {loss.delta:.3g}; not covered: G"
+    )
+
+
+def test_level_record_and_a_large_delta_report_what_they_mean_for_a_patient():
+    loss, _ = loss_with_visits("level: record, epsilon: 2, delta: 0.02")
+    assert loss.patient_epsilon > 2 * loss.rows_max > 2
+    assert (
+        f"epsilon {loss.patient_epsilon:g} for a patient with {loss.rows_max} rows"
+        in privacy_words(loss)
+    )
+    assert "gives no guarantee at 4 hospitals" in privacy_words(loss)

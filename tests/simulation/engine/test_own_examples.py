@@ -1,0 +1,111 @@
+"""The protocols in examples/: thresholds where theory has them, and a planted bug that is found."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tclearn.analysis.exploration.limits import Limit
+from tclearn.analysis.exploration.system import system_of
+from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.lockstep import Lockstep
+from tclearn.analysis.exploration.twins.search import TwinsResult, search
+from tclearn.analysis.exploration.twins.space import Bounds, Space
+from tclearn.config.load import parse
+from tclearn.config.plugins import OwnCodeError
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.simulation.adversaries import plan_split
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.properties import Property as Explored
+from tclearn.simulation.consensus_only.run import run_trial
+from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.engine.findings import Status
+from tclearn.studies.cell import replications
+from tclearn.studies.identity import identity_of
+from tclearn.studies.plan import plan
+from tclearn.studies.source import parse as parse_study
+from tests.support.own_code import EXAMPLES, allowed, written
+from tests.support.trials import MINUTE_US, coalition, faults, names, run, silent, status, violated
+
+PROTOCOLS = tuple(str(EXAMPLES / f"{name}.py") for name in ("tendermint", "hotstuff", "vote"))
+
+
+@pytest.fixture(autouse=True)
+def _allowed() -> Iterator[None]:
+    with allowed():
+        yield
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS, ids=lambda each: Path(each).stem)
+@pytest.mark.parametrize(("count", "bound"), [(4, 1), (7, 2)])
+def test_agreement_and_termination_break_where_theory_has_it(
+    protocol: str, count: int, bound: int
+) -> None:
+    sets = coalition(count)
+    for faulty in (bound, bound + 1):
+        expected = Status.HELD if faulty == bound else Status.VIOLATED
+        split = plan_split(sets, faulty, deletion=False).faults
+        trial = Trial(sets, protocol, faults=split, time_limit_us=MINUTE_US)
+        assert status(run(trial), Property.AGREEMENT) is expected
+        outcome = run(
+            Trial(sets, protocol, faults=silent(names(count)[:faulty]), time_limit_us=MINUTE_US)
+        )
+        assert (status(outcome, Property.TERMINATION) is Status.HELD) is (faulty == bound)
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS[:2], ids=lambda each: Path(each).stem)
+def test_who_crashes_takes_up_where_it_stopped(protocol: str) -> None:
+    for at_ms in (30, 90, 150):
+        crash = {"kind": "crash", "hospital": "h02", "at": f"{at_ms} ms", "recover": "3 s"}
+        outcome = run(Trial(coalition(4), protocol, faults=faults(crash), slots=3))
+        assert violated(outcome) == []
+        assert status(outcome, Property.TERMINATION) is Status.HELD
+
+
+def explored(name: str, cases: int) -> TwinsResult:
+    text = f"scenario: mine\nhospitals: 4\nrounds: 1\nprotocol: {{name: '{PROTOCOLS[0]}:{name}'}}\n"
+    system = system_of(parse(text, "mine.yaml"))
+    space = Space(system, Bounds(5, 1, 1, 12))
+    return search(Lockstep(system, Pace(free=True)), space, Limit(cases))
+
+
+def test_the_exploration_finds_the_rule_that_is_missing_in_the_twin() -> None:
+    report = explored("Forgetful", 1000)
+    assert report.found is not None
+    assert report.found.violation.property is Explored.AGREEMENT
+    assert len(str(report.found.case)) < len(str(report.found.first)), "and makes the case smaller"
+    assert explored("Protocol", report.coverage.explored).found is None
+
+
+STUDY = """
+study: mine
+fidelity: protocol
+scenario: {hospitals: 4, rounds: 1, protocol: {name: mine.py}}
+question: {kind: rate, of: agreement}
+"""
+
+
+def test_an_edit_while_a_study_runs_changes_nothing(tmp_path: Path) -> None:
+    """Replications get the file as it was when the study was checked, wherever they run."""
+    source = (EXAMPLES / "vote.py").read_text()
+    written(tmp_path, "mine.py", source)
+    planned = plan(parse_study(STUDY, "mine.yaml", tmp_path))
+    task, identity = planned.families[0].cell(None).task, identity_of(planned)
+    before = replications(task, 0, 3)
+    written(tmp_path, "mine.py", "this is half a li")
+    assert replications(task, 0, 3) == before
+    assert identity_of(planned) == identity
+    with allowed(), pytest.raises(OwnCodeError, match=r"^mine.py:1: SyntaxError"):
+        run_trial(Trial(coalition(4), str(tmp_path / "mine.py")))  # the next command reads it anew
+    with allowed():
+        other = plan(parse_study(STUDY, "mine.yaml", tmp_path))
+        assert identity_of(other) != identity
+
+
+def test_a_protocol_counts_by_whatever_quorum_sets_are_declared() -> None:
+    """Nothing in a user's file says how many are enough."""
+    hospitals = names(5)
+    sets = dict.fromkeys(hospitals, QuorumSet(3, tuple(hospitals)))
+    for protocol in PROTOCOLS:
+        outcome = run(Trial(sets, protocol, faults=silent(hospitals[3:]), time_limit_us=MINUTE_US))
+        assert status(outcome, Property.TERMINATION) is Status.HELD

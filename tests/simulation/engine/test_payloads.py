@@ -1,0 +1,267 @@
+"""Agreement alone and a coalition with its ledger: one scenario, one course, one verdict.
+
+Both are given the same: judgements from one table, one time that judging takes, and nothing else
+that takes time. Then every hospital signs the same statements in the same slots, whatever it agrees
+about. What only a coalition has is left out: the slot of its end, and checkpoints.
+"""
+
+import os
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field, fields, replace
+from functools import cache
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+
+from tclearn.config.load import parse, resolved_yaml
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.messages import (
+    Begin,
+    Externalize,
+    Input,
+    Node,
+    Output,
+    Propose,
+    Record,
+    Validated,
+)
+from tclearn.consensus.statements import Proposal, Statement
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.ledger.format.body import candidate_digest
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.simulation.coalition.bootstrap import Coalition, found
+from tclearn.simulation.coalition.costs import CostProfile
+from tclearn.simulation.coalition.hospital.validation import judge
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.coalition.state.slot import Slot
+from tclearn.simulation.consensus_only.nodes import node_of
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.run import run_events
+from tclearn.simulation.consensus_only.trial import Trial, Verdicts, trial_of
+from tclearn.simulation.consensus_only.values import SlotValues, accepts, reason_of
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.engine.findings import Invariant
+from tests.support.engine import MADE_BY
+
+ROUNDS = 2
+PROTOCOLS = ("majority", "pbft", "scp", "authority")
+COMPARED = ("agreement", "validity", "termination")
+
+
+class NoCosts(CostProfile):
+    """Training takes no time either."""
+
+    def train_us(self, sample_count: int, epoch_count: int) -> int:
+        return 0
+
+
+@dataclass
+class Course:
+    """What happened in a run, as far as both kinds have it."""
+
+    said: Counter[tuple[str, Statement]] = field(default_factory=Counter)
+    said_us: dict[tuple[str, Statement], int] = field(default_factory=dict)
+    end_us: int = 0
+    decided: dict[tuple[str, int], Digest] = field(default_factory=dict)
+    verdicts: dict[str, str] = field(default_factory=dict)
+    opened: dict[int, Begin] = field(default_factory=dict)
+    proposed: dict[int, Propose] = field(default_factory=dict)
+
+    def stepped(
+        self, instance: str, time_us: int, event: Input, outputs: tuple[Output, ...]
+    ) -> None:
+        if isinstance(event, Begin):
+            self.opened.setdefault(event.slot, event)
+        if isinstance(event, Propose):
+            self.proposed.setdefault(event.slot, event)
+        for output in outputs:
+            if isinstance(output, Record) and output.statement.slot <= ROUNDS:
+                self.said[instance, output.statement] += 1
+                self.said_us[instance, output.statement] = time_us
+            if isinstance(output, Externalize) and output.slot <= ROUNDS:
+                self.decided[instance, output.slot] = output.value
+
+    def traced(self, *_: object) -> None:
+        pass
+
+    def sent(self, *_: object) -> None:
+        pass
+
+
+def misfortune(chance: Random, names: list[str]) -> Iterator[dict[str, Any]]:
+    """What goes wrong without anybody lying."""
+    for name in chance.sample(names, chance.choice((0, 0, 1, 1, 2))):
+        at = f"{chance.randint(0, 300)} ms"
+        yield chance.choice(
+            (
+                {"kind": "silence", "hospital": name, "from_round": chance.randint(1, ROUNDS)},
+                {"kind": "crash", "hospital": name, "at": at},
+                {"kind": "delay", "hospital": name, "extra": f"{chance.randint(1, 3000)} ms"},
+            )
+        )
+    if chance.random() < 0.3:
+        side = chance.sample(names, chance.randint(1, len(names) - 1))
+        rest = [name for name in names if name not in side]
+        heal = chance.choice(("200 ms", "3 s", "20 s", "never"))
+        yield {"kind": "partition", "groups": [side, rest], "heal": heal}
+
+
+def scenario_of(seed: int, **keys: Any) -> Scenario:
+    """A scenario by chance, with links that are all alike."""
+    chance = Random(seed)
+    count = chance.choice((4, 4, 4, 5, 7))
+    names = [f"hospital-{number}" for number in range(1, count + 1)]
+    protocol = PROTOCOLS[seed % len(PROTOCOLS)]
+    made = {
+        "scenario": "compared",
+        "seed": seed,
+        "rounds": ROUNDS,
+        "hospitals": count,
+        "protocol": {
+            "name": protocol,
+            **({"authority": "hospital-1"} if protocol == "authority" else {}),
+            "quarantine_after": ROUNDS + 1,
+        },
+        "model": {"kind": "logistic"},
+        "training": {"epochs": 1},
+        "signature": "Ed25519",
+        "network": {
+            "latency": {"distribution": "constant", "value": f"{chance.randint(5, 60)} ms"}
+        },
+        "faults": list(misfortune(chance, names)),
+        "time_limit": "5 min",
+    }
+    return parse(str(made | keys), "compared.yaml")
+
+
+@cache
+def founded(count: int, protocol: str) -> Coalition:
+    """What the genesis says does not depend on chance here: one for many scenarios."""
+    scenario = next(
+        each
+        for seed in range(1000)
+        if len((each := scenario_of(seed)).hospitals) == count and each.protocol.name == protocol
+    )
+    return replace(found(scenario, MADE_BY), costs=NoCosts(*[0 for _ in fields(CostProfile)]))
+
+
+def by_coalition(scenario: Scenario, trial: Trial, folder: Path) -> Course:
+    """Run it with models and ledgers; hospitals judge as the trial's table says."""
+    course = Course()
+
+    def judged(slot: Slot, draft: Any, *others: Any) -> tuple[int, Validated]:
+        if not isinstance(draft.candidate, ModelCandidate):
+            return judge(slot, draft, *others)
+        accept = accepts(trial, slot.number, slot.config.instance)
+        answer = Validated(
+            slot.number, candidate_digest(draft.candidate), accept, reason_of(accept), ()
+        )
+        return trial.waits.validate_us, answer
+
+    directory = RunDirectory(folder)
+    directory.create(resolved_yaml(scenario), {"status": "running", "replicas": None})
+    coalition = founded(len(scenario.hospitals), scenario.protocol.name)
+    with pytest.MonkeyPatch.context() as patch:
+        for name in ("fsync", "fdatasync"):  # nobody cuts the power here
+            patch.setattr(os, name, lambda _: None)
+        patch.setattr("tclearn.simulation.coalition.hospital.hospital.judge", judged)
+        outcome = simulate(scenario, coalition, directory, lambda _: None, lambda: None, course)
+    course.verdicts = {each: outcome.findings[Invariant(each)].status.value for each in COMPARED}
+    return course
+
+
+def by_agreement(trial: Trial, known: Course) -> Course:
+    """Run it with digests alone: those that stood for the coalition's blocks."""
+    course = Course()
+    nobody = sha256(b"no candidate was made")
+
+    def values_of(slot: int) -> SlotValues:
+        named = known.proposed.get(slot)
+        values = (nobody, nobody) if named is None else (named.accepted, named.rejected)
+        begun = known.opened.get(slot)
+        return SlotValues(*values, nobody if begun is None else begun.absent)
+
+    def proposal_of(slot: int, _: int) -> Proposal:
+        named = known.proposed.get(slot)
+        candidate = nobody if named is None else named.candidate
+        values = values_of(slot)
+        return Proposal(slot, candidate, values.accepted, values.rejected)
+
+    class Followed:
+        def __init__(self, instance: str, node: Node) -> None:
+            self.instance, self.node = instance, node
+
+        def step(self, event: Input, /) -> tuple[Output, ...]:
+            if isinstance(event, Begin) and event.slot in known.opened:  # SCP's lots go by it
+                event = replace(event, previous=known.opened[event.slot].previous)
+            outputs = self.node.step(event)
+            course.stepped(self.instance, 0, event, outputs)
+            return outputs
+
+    make: Callable[..., Node] = node_of
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(
+            "tclearn.simulation.consensus_only.run.node_of",
+            lambda *given: Followed(given[2], make(*given)),
+        )
+        patch.setattr("tclearn.simulation.consensus_only.payload.values_of", values_of)
+        patch.setattr("tclearn.simulation.consensus_only.payload.proposal_of", proposal_of)
+        outcome = run_events(trial)
+    findings: Mapping[Property, Any] = outcome.findings
+    course.end_us = outcome.end_us
+    course.verdicts = {each: findings[Property(each)].status.value for each in COMPARED}
+    return course
+
+
+def both(scenario: Scenario, folder: Path, good_ppm: int = 1_000_000) -> tuple[Course, Course]:
+    trial = replace(trial_of(scenario), verdicts=Verdicts(good_ppm, 0))
+    first = by_coalition(scenario, trial, folder)
+    return first, by_agreement(trial, first)
+
+
+def stops(scenario: Scenario) -> bool:
+    return any(fault.kind == "crash" for fault in scenario.faults)
+
+
+@pytest.mark.parametrize("part", range(10))
+def test_200_scenarios_take_one_course_whatever_is_agreed_about(part: int, tmp_path: Path) -> None:
+    for seed in range(20 * part, 20 * part + 20):
+        good_ppm = (1_000_000, 700_000, 0)[seed % 3]
+        scenario = scenario_of(seed)
+        first, second = both(scenario, tmp_path / str(seed), good_ppm)
+        if second.verdicts["termination"] == "held" and stops(scenario):
+            # A coalition has one slot more, its end, for which there may be too few by then.
+            first.verdicts["termination"] = "held"
+        assert first.verdicts == second.verdicts, seed
+        # Agreement alone is over with the last decision that it waits for; others come later.
+        assert second.decided.items() <= first.decided.items(), seed
+        assert second.said <= first.said, seed
+        more = first.said - second.said
+        assert all(first.said_us[each] >= second.end_us for each in more), seed
+
+
+@pytest.mark.parametrize("protocol", ["majority", "pbft"])
+@pytest.mark.parametrize(
+    "faults",
+    [
+        [{"kind": "silence", "hospital": f"hospital-{number}"} for number in (3, 4)],
+        [
+            {
+                "kind": "partition",
+                "groups": [["hospital-1", "hospital-2"], ["hospital-3", "hospital-4"]],
+                "heal": "never",
+            }
+        ],
+    ],
+    ids=["two-silent", "never-healed"],
+)
+def test_what_cannot_end_is_called_the_same(
+    protocol: str, faults: list[dict[str, Any]], tmp_path: Path
+) -> None:
+    keys = {"hospitals": 4, "protocol": {"name": protocol}, "faults": faults}
+    first, second = both(scenario_of(0, **keys), tmp_path / "run")
+    assert first.verdicts == second.verdicts
+    assert first.verdicts["termination"] == "violated"

@@ -1,0 +1,120 @@
+"""What a run measures next to its scores: proofs, the wire, cheats, yardsticks, inversion."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from tclearn.analysis.leakage.matrix import observe
+from tclearn.analysis.leakage.patients import check_invertible
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import load, parse
+from tclearn.fl.planning.baselines import best_returns, usual_returns
+from tclearn.fl.planning.dosing import DOSES_GY, WEEKS, DosePlanning
+from tclearn.fl.planning.patients import dose_planning
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.runs import wiretap
+from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.norm_proofs import rule_words
+from tclearn.simulation.runs.running import run
+from tclearn.simulation.runs.summary import Cheats, read_summary
+from tclearn.simulation.runs.threshold_he_attacks import _Round, try_cheats
+from tclearn.simulation.runs.wire_meter import meter_for
+from tests.support.engine import SMALL
+
+PROVEN = ("training.scheme=fedavg", "proof.norm_bound=1")
+
+
+def small(*settings):
+    return parse(SMALL, "small.yaml", overrides=["rounds=1", *settings])
+
+
+def test_a_run_counts_proven_and_clipped_updates(tmp_path) -> None:
+    faults = (
+        "faults=[{kind: poison, hospital: hospital-3, attack: sign-flip},"
+        " {kind: poison, hospital: hospital-4, attack: gaussian, sigma: 5, forges: true}]"
+    )
+    run(small(*PROVEN, "proof.norm_bound=0.01", faults), tmp_path / "r")
+    proofs = read_summary(tmp_path / "r").proofs
+    assert (proofs.updates, proofs.proven, proofs.poisoned) == (4, 3, 1)
+    assert (proofs.honest, proofs.honest_clipped, len(proofs.verified_by)) == (2, 2, 4)
+
+
+def test_the_bound_is_read_from_the_rule_of_the_genesis() -> None:
+    rule = found(small("proof.norm_bound=0.3")).plan.norm.rule
+    assert rule_words(rule) == "norm at most 0.3, proven"
+    for name in ("another", "x/clip=0x1.0000000000000p+9999/"):
+        assert rule_words(replace(rule, quantiser=name)) == "integer norm at most 16384, proven"
+
+
+@pytest.mark.parametrize(("transport", "share"), [("classical", 1), ("hybrid", 0)])
+def test_breaking_x25519_is_tried_on_the_messages_of_a_run(tmp_path, transport, share) -> None:
+    wire = run(small(f"protection.transport={transport}"), tmp_path / "r").facts.wire
+    assert wire.sent > 10_000
+    assert (wire.readable, wire.readable_later) == (0, share * wire.sent)
+
+
+def test_the_meter_notices_a_cipher_that_does_nothing_and_survives_any_message(monkeypatch) -> None:
+    monkeypatch.setattr(wiretap, "seal_for_all", lambda _, kind, body, key: (body, (key,)))
+    scenario = small("protection.transport=hybrid")
+    meter = meter_for(scenario, found(scenario))
+    meter.sent("hospital-1", ("hospital-2",), {"vote": 1})
+    assert meter.counted.readable == meter.counted.sent > 0
+    meter.sent("hospital-1", ("hospital-2",), {"vote": 0.5})
+    assert meter.counted is None
+
+
+@pytest.mark.parametrize("openers", [3, 4])
+def test_both_cheats_beat_a_joint_key_and_an_honest_ciphertext_does_not(openers) -> None:
+    protection = f"protection={{aggregation: he-threshold, openers: {openers}}}"
+    coalition = found(small(*PROVEN, protection))
+    assert try_cheats(coalition, coalition.plan.norm) == Cheats(3, 3, round_lost=True)
+    honest = _Round(coalition, coalition.plan.norm)
+    assert honest.decrypted_updates(honest.own) == 0
+    assert honest.has_valid_sum(honest.own)
+
+
+def test_no_dosing_schedule_beats_the_best_one() -> None:
+    patients = dose_planning().measurements[:20]
+    treatment, best, random = (
+        DosePlanning(patients),
+        best_returns(patients),
+        np.random.default_rng(1),
+    )
+    for _ in range(50):
+        treatment.reset()
+        weeks = random.integers(len(DOSES_GY), size=(WEEKS, 20))
+        assert (sum(treatment.step(doses)[1] for doses in weeks) <= best + 1e-12).all()
+    treatment.reset()
+    usual = sum(treatment.step(np.full(20, 1))[1] for _ in range(WEEKS))
+    assert usual_returns(patients) == pytest.approx(usual)
+
+
+def test_a_dosing_run_names_its_worst_off_group(tmp_path) -> None:
+    facts = run(load("dose-planning", ["rounds=1", "faults=[]"]), tmp_path / "r").facts
+    assert facts.dosing.worst_learned == min(facts.test_recalls.values())
+    assert facts.dosing.worst_learned <= facts.dosing.worst_best
+    assert max(facts.test_score["coalition"], facts.dosing.usual) < facts.dosing.best
+
+
+def test_observers_reconstruct_patients_only_from_what_they_opened(tmp_path) -> None:
+    few = (
+        "data.test_fraction=50 %",
+        "data.global_fraction=42 %",
+        "model={kind: mlp, hidden: [64]}",
+    )
+    hidden = "protection={aggregation: masking, transport: hybrid, trust: C}"
+    run(small(*PROVEN, *few, hidden), tmp_path / "r")
+    matrix, _ = observe(tmp_path / "r", lambda *_: None, patients=True)
+    listener, *_, one, _, three, auditor = (row.reconstruction for row in matrix.rows)
+    assert listener is auditor is None
+    assert three.patients < one.patients
+    assert three.attack > one.attack + 0.05  # a single update against a sum of three
+    assert three.attack > three.held_out + 0.2
+    assert three.gain[1] > 0
+
+
+def test_a_policy_is_not_inverted() -> None:
+    scenario = load("dose-planning")
+    with pytest.raises(ScenarioError, match="found a dosing policy"):
+        check_invertible(RunInputs(scenario, found(scenario)))

@@ -1,0 +1,82 @@
+"""The studies that come with the program, made small: what their authors expect comes out."""
+
+from pathlib import Path
+
+import pytest
+
+from tclearn.studies.plan import plan
+from tclearn.studies.source import library, load
+from tests.support.studies import Here, run
+
+REDUCED: dict[str, tuple[str, ...]] = {
+    "two-thirds": ("sweep.hospitals=[4, 7]", "replications=12"),
+    "majority-is-not-two-thirds": (
+        "sweep.hospitals=[5, 7]",
+        "replications=12",
+        "replications_where=[]",
+    ),
+    "hierarchical-trust": (
+        "question.search=bisection",
+        "faulty.count=theory",
+        "replications=120",
+        "replications_where=[{where: {faults: two-faced}, count: 8}]",
+    ),
+    "network-loss": ("sweep.network.loss=[40 %]", "sweep.time_limit=[10 s]", "replications=30"),
+    "voting-coalitions": ("sweep.hospitals=[4, 5, 6]", "replications=12"),
+    "weak-network": ("sweep.hospitals=[5]", "replications=200"),
+    "round-latency": ("sweep.hospitals=[4, 7]", "replications=10"),
+    "random-liars": ("sweep.chance={20 %: {faulty.chance: 20 %}}", "replications=30"),
+    "committee": ("sweep.hospitals=[4, 7]", "replications=60"),
+    "liveness": (
+        "scenario.hospitals=7",
+        "faulty.count=[2]",
+        "sweep.protocol.round_timeout=[2 s]",
+        "sweep.time_limit=[10 min]",
+        "replications=12",
+    ),
+    "rational-hospitals": ("sweep.hospitals=[7]", "faulty.count=[2, 4]", "replications=1"),
+    "weighted-votes": ("sweep.protocol.name=[pbft]", "replications=2", "replications_where=[]"),
+    "gradual-corruption": ("sweep.hospitals=[7]", "replications=2"),
+    "adaptive": ("faulty.count=[5]", "replications=10"),
+}
+"""Overrides that make a study a matter of seconds."""
+
+
+def test_every_study_of_the_library_is_checked_as_a_whole() -> None:
+    for entry in library():
+        file = load(entry.name)
+        assert file.study.name == entry.name
+        assert file.study.description == entry.description
+        if file.study.fidelity == "protocol":
+            assert file.study.expect, f"{entry.name} expects nothing"
+        families = plan(file).families
+        assert families
+        for each in families:
+            if each.question.breaks_once and each.question.of == "termination":
+                assert each.replications >= (299 if each.size <= 16 else 59), entry.name
+
+
+@pytest.mark.parametrize("name", REDUCED)
+def test_a_study_of_the_library_comes_out_as_expected(name: str, tmp_path: Path) -> None:
+    study = plan(load(name, REDUCED[name]))
+    results = run(study, Here(), tmp_path)
+    assert [each for each in results["expectations"] if not each["met"]] == []
+    assert results["as_expected"]
+    assert all(each["decided"] for each in results["thresholds"])
+    if study.searches:
+        assert {each["agrees"] for each in results["thresholds"]} <= {True, None}
+
+
+def test_two_thirds_covers_sizes_protocols_and_adversaries() -> None:
+    study = plan(load("two-thirds"))
+    assert dict(study.axes[:-1]) == {
+        "protocol.name": ("majority", "pbft", "scp"),
+        "hospitals": (*range(4, 14), 16, 31, 64),
+        "adversary": ("two-faced", "silent", "silent at random", "naysayers"),
+    }
+    assert study.families[-1].counts == tuple(range(64))
+    assert {each.size: each.replications for each in study.families if each.size > 13} == {
+        16: 300,
+        31: 60,
+        64: 60,
+    }

@@ -1,0 +1,193 @@
+"""What has to come out the same in every process, whatever order its sets have.
+
+    python -m tests.support.hash_seeds FOLDER
+
+computes everything in `WORK`, leaves the runs of `SHORT` in the folder, and prints one JSON object.
+`tests.simulation.engine.test_determinism` starts two such processes with other hash seeds.
+"""
+
+import json
+import os
+import sys
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import simpy
+
+from tclearn.analysis.exploration.limits import Limit
+from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
+from tclearn.config.load import library, load, resolved_yaml, scenario_digest
+from tclearn.config.network import NetworkSection
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.digest import sha256
+from tclearn.fl.data import Dirichlet, Samples, breast_cancer, samples_digest, split
+from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.training.kernel import train
+from tclearn.fl.training.numerics import pin
+from tclearn.fl.training.spec import TrainingSpec
+from tclearn.simulation.consensus_only.minimise import trace_lines
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, trial_of
+from tclearn.simulation.engine.network.network import RoutedNetwork
+from tclearn.simulation.engine.network.partitions import disturbances_of
+from tclearn.simulation.engine.network.topology import Routes, build
+from tclearn.studies.replication import full_row, protocol_row
+from tests.analysis.exploration.test_guided import attacked
+from tests.analysis.exploration.test_search import explored, system
+from tests.support.program import one_object, tclearn
+from tests.support.trials import MINUTE_US, coalition, faults
+
+LOSSY = ("--set", "network={loss: 20 %, retransmit: never}")
+CRASHES = (
+    "faults=[{kind: crash, hospital: hospital-2, at: 100 ms, recover: 2 s}, "
+    "{kind: crash, hospital: hospital-3, at: 3 s, recover: 4 s}]"
+)
+SHORT = {
+    "quickstart": ("--set", "rounds=5"),
+    "fedavg": ("--set", "rounds=2"),
+    "majority-twin": (),
+    "crash-recover": ("--set", "rounds=4", *LOSSY, "--set", CRASHES),
+    "pbft-view-change": ("--set", "rounds=2"),
+}
+"""Each with a poisoner, contributions of all, twins that fork, crashes and loss, or views."""
+
+
+def scenarios() -> object:
+    found = [(entry.name, load(entry.name)) for entry in library()]
+    return [[name, scenario_digest(each).hex(), resolved_yaml(each)] for name, each in found]
+
+
+def routes() -> object:
+    scenario = Scenario.model_validate(
+        {"scenario": "x", "hospitals": 30, "network": {"graph": "random-regular", "degree": 4}}
+    )
+    graph = build(scenario.network, scenario.hospitals, 5)
+    ways = Routes(graph)
+    return [list(graph.edges), [repr(ways.between(a, b)) for a in graph for b in graph]]
+
+
+def arrivals() -> object:
+    """Who hears what and when, on a ring that is cut."""
+    scenario = load("majority-twin", ["network.graph=ring"])
+    env = simpy.Environment()
+    network: RoutedNetwork[int] = RoutedNetwork(
+        env,
+        build(scenario.network, scenario.hospitals, scenario.seed),
+        scenario.network,
+        seed=scenario.seed,
+        disturbances=disturbances_of(scenario.faults),
+    )
+    heard: list[str] = []
+
+    def listen(receiver: Any) -> Callable[[Any, Any], None]:
+        return lambda sender, message: heard.append(f"{env.now} {sender} {receiver} {message}")
+
+    for each in scenario.instances:
+        network.connect(each, listen(each))
+    for number in range(20):
+        for sender in scenario.instances:
+            for receiver in scenario.instances:
+                if sender != receiver:
+                    network.send(sender, receiver, number, 100)
+    env.run()
+    assert len(heard) == 20 * 6 * 5
+    return [heard, str(network.traffic())]
+
+
+def trials() -> object:
+    said = faults(
+        {"kind": "twin", "hospital": "h02"},
+        {"kind": "mutate", "hospital": "h03", "probability": 0.5},
+        {"kind": "partition", "groups": [["h01", "h02"], ["h04", "h02/twin"]], "heal": "1 s"},
+    )
+    lossy = NetworkSection.model_validate({"loss": "20 %", "retransmit": "never"})
+    found = []
+    for protocol in PROTOCOLS:
+        trial = Trial(coalition(5), protocol, lossy, said, 11, 2, MINUTE_US, mode="judged")
+        lines, outcome = trace_lines(trial)
+        findings = {str(which): finding.reason for which, finding in outcome.findings.items()}
+        decided = {
+            name: [(each.slot, each.value.hex(), each.time_us) for each in decisions]
+            for name, decisions in outcome.decisions.items()
+        }
+        seen = [outcome.event_count, outcome.size_bytes, sorted(outcome.culprits)]
+        found.append([lines, decided, findings, seen])
+    return found
+
+
+def exploration() -> object:
+    _, broken = explored(system("pbft", 4), 2, 1, Limit(cases=100))
+    _, sound = explored(system("scp", 4), 1, 2, Limit(cases=10))
+    assert "Property.AGREEMENT" in repr(broken.found)
+    counts = [(each.coverage.size, each.coverage.explored) for each in (broken, sound)]
+    run, coverage = attacked(prepare_testbed(system("scp", 4)), 1, 15)
+    return [repr(broken.found), counts, str(run.schedule()), repr(coverage)]
+
+
+def rows() -> object:
+    """Of a study: what one replication says, by both payloads."""
+    lies = [
+        {"kind": "equivocate", "hospital": "hospital-4"},
+        {"kind": "poison", "hospital": "hospital-2", "attack": "gaussian"},
+    ]
+    found: list[object] = []
+    for name in ("majority", "pbft", "scp"):
+        said: dict[str, Any] = {"hospitals": 7, "rounds": 3, "protocol": {"name": name}}
+        scenario = Scenario.model_validate({"scenario": "s", "faults": lies, **said})
+        found.append(protocol_row(trial_of(scenario)))
+    said = {"hospitals": 4, "rounds": 2, "model": {"kind": "logistic"}}
+    said["training"] = {"scheme": "fedavg", "epochs": 1}
+    return [*found, full_row(Scenario.model_validate({"scenario": "s", "faults": lies, **said}))]
+
+
+def division() -> object:
+    cohort = split(
+        breast_cancer(),
+        5,
+        Dirichlet(0.5),
+        global_ppm=200_000,
+        local_ppm=250_000,
+        seed=3,
+    )
+    return [samples_digest(share.train).hex() for share in cohort.shares]
+
+
+def weights() -> object:
+    """Of trained models."""
+    pin()
+    features = np.random.Generator(np.random.PCG64(1)).normal(size=(90, 30)).astype(np.float32)
+    samples = Samples(features, (features[:, 0] > 0).astype(np.int64))
+    found = []
+    for spec in (ModelSpec("logistic", 30, 2), ModelSpec("mlp", 30, 2, (16,))):
+        start = initial_weights(spec, 2**63 - 1)
+        trained = train(spec, start, samples, TrainingSpec(20, 16, 0.1, 0.5), 2**63 - 1)
+        found.append(sha256(to_bytes(trained)).hex())
+    return found
+
+
+def run(folder: Path, name: str, *words: str) -> dict[str, Any]:
+    """What a run says of itself."""
+    signer = {"TCLEARN_SIGNATURES": os.environ.get("TCLEARN_SIGNATURES", "auto")}
+    given: list[str | Path] = ["run", name, *SHORT[name], *words, "--json", "--out", folder]
+    done = tclearn(*given, cwd=folder.parent, variables=signer)
+    assert done.returncode in (0, 1), done.stderr  # a shorter run may miss what is expected
+    return one_object(done.stdout)
+
+
+WORK: Mapping[str, Callable[[], object]] = {
+    each.__name__: each
+    for each in (scenarios, routes, arrivals, trials, exploration, rows, division, weights)
+}
+"""What is computed beside the runs, by name."""
+
+
+def main(folder: Path) -> None:
+    """Compute everything, and print it."""
+    runs = {name: run(folder / name, name) for name in SHORT}
+    said = {name: compute() for name, compute in WORK.items()}
+    sys.stdout.write(json.dumps({"runs": runs, **said}))
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))

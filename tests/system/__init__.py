@@ -1,1 +1,0 @@
-"""Tests of the simulation: runtime, coalitions, exploration, studies."""
