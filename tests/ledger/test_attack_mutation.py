@@ -88,8 +88,8 @@ EQUIVALENT: Mapping[str, str] = {
         "no case has an adaptive bound: test_the_audit_finds_a_false_count audits one"
     ),
     "ledger/audit/coverage:gaps: yield (_LOCKED if locked else _NO_FILES)": (
-        "the cases are whole runs whose files anybody can read: tests.ledger.test_attack_equivocation"
-        " audits a replica without its files"
+        "the cases are whole runs whose files anybody can read: "
+        "tests.ledger.test_attack_equivocation audits a replica without its files"
     ),
     "ledger/audit/target:subject_of: raise"
     " StoreError(f'{path} is a link; give the replica itself: {path.resolve()}')": (

@@ -2,9 +2,9 @@
 
 Without faults or losses, each hospital sends the same statements in the same order, each after a
 fixed number of arrivals. numpy derives these times from the matrix of arrivals. The delays are
-those that the event engine draws (`runtime.network.uniform`), so the outcome is identical,
-including message counts (`tests/simulation/consensus_only/test_fast_path.py`). If a timer would expire, or
-the order of simultaneous events matters, the event engine runs instead.
+those that the event engine draws (`engine.network.uniform`), so the outcome is identical,
+including message counts. If a timer would expire, or the order of simultaneous events matters, the
+event engine runs instead.
 
 It supports one slot of `majority`, `authority` or `pbft` under one flat quorum set.
 """
