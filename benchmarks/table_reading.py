@@ -24,7 +24,7 @@ _BEFORE_TRAINING: Final = """
 import sys, torch
 from tclearn.config.data import divided
 from tclearn.config.load import load
-divided(load(sys.argv[1]), 1)
+divided(load(sys.argv[1]))
 """
 
 

@@ -16,7 +16,6 @@ from safetensors.torch import load_file, save
 import tclearn
 from tclearn.config.data import fitted_by
 from tclearn.config.load import load
-from tclearn.config.rng import stream_seed
 from tclearn.fl.data.arrays import read_npz
 from tclearn.fl.data.preprocessing import BY_G, fitted
 from tclearn.fl.errors import WeightsError
@@ -59,7 +58,7 @@ def place(tmp_path_factory):
 
 def prepared_in_the_run(place):
     scenario = load(place / "mine.yaml")
-    fit = fitted_by(scenario, stream_seed(scenario.seed, "cohort"))
+    fit = fitted_by(scenario)
     return torch.tensor(fit.features(np.arange(300)))
 
 

@@ -166,7 +166,12 @@ def check_data(scenario: Scenario, read: Read = read_data) -> None:
         check_rows(read(data), len(scenario.hospitals), _partition(data), fractions_of(data))
 
 
-def divided(scenario: Scenario, seed: int) -> Cohort:
+def cohort_seed(scenario: Scenario) -> int:
+    """The seed from which the data of a scenario are drawn and divided."""
+    return stream_seed(scenario.seed, "cohort")
+
+
+def divided(scenario: Scenario) -> Cohort:
     """Read the data of a scenario and divide them over its hospitals.
 
     If records arrive or are withdrawn, these are the data of the last round.
@@ -175,6 +180,7 @@ def divided(scenario: Scenario, seed: int) -> Cohort:
         DataError: They cannot be read or scaled.
         MisfitError: There are too few patients.
     """
+    seed = cohort_seed(scenario)
     if scenario.keeps_blocks:
         return timeline_of(scenario, seed).cohort_at(scenario.rounds)
     dataset = drawn_data(scenario.data, seed)
@@ -199,8 +205,9 @@ def timeline_of(scenario: Scenario, seed: int) -> Timeline:
     return laid_out(scenario, dataset, division, ids, _preparation(data), seed)
 
 
-def fitted_by(scenario: Scenario, seed: int) -> Fitted:
+def fitted_by(scenario: Scenario) -> Fitted:
     """Return the preprocessing of a scenario's features; raises like `divided`."""
+    seed = cohort_seed(scenario)
     dataset = drawn_data(scenario.data, seed)
     division = division_of(scenario, dataset, seed)
     first = first_block(division, blocks_of(scenario, dataset, division, seed))

@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.config.data import divided
-from tclearn.config.rng import stream_seed
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
@@ -118,7 +117,7 @@ def embed_mark(
     there = with_data(scenario, run, None)
     if there is None:
         raise MarkError(f"the data of {run} were not found, and watermarking needs them")
-    cohort = divided(there, stream_seed(scenario.seed, "cohort"))
+    cohort = divided(there)
     samples = cohort.shares[scenario.hospitals.index(owner)].train
     file = to_bytes(embed(found.spec, found.weights, samples, MARKING, secret, bits))
     signer = voting_key(scenario, node)

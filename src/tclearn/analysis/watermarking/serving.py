@@ -5,7 +5,6 @@ from pathlib import Path
 from tclearn.config.data import divided, fitted_by
 from tclearn.config.models import CnnModel, ModuleModel
 from tclearn.config.plugins import own
-from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Fitted
 from tclearn.fl.errors import SpecError
@@ -22,7 +21,7 @@ from .errors import MarkError
 def fitted_in(scenario: Scenario, run: Path) -> Fitted | None:
     """Return the preprocessing of a run; None if its data were not found."""
     there = with_data(scenario, run, None)
-    return None if there is None else fitted_by(there, stream_seed(scenario.seed, "cohort"))
+    return None if there is None else fitted_by(there)
 
 
 def as_onnx(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) -> bytes:
@@ -54,4 +53,4 @@ def _spec(scenario: Scenario, run: Path, file: bytes) -> ModelSpec:
     there = with_data(scenario, run, None)
     if there is None:
         raise MarkError(f"the data of {run} were not found, and the model depends on their format")
-    return architecture(scenario.model, divided(there, stream_seed(scenario.seed, "cohort")))
+    return architecture(scenario.model, divided(there))

@@ -4,8 +4,7 @@ from dataclasses import asdict
 
 import numpy as np
 
-from tclearn.config.data import division_of, drawn_data
-from tclearn.config.rng import stream_seed
+from tclearn.config.data import cohort_seed, division_of, drawn_data
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Dataset
 from tclearn.fl.data.summary import summary
@@ -16,7 +15,7 @@ from ..data_dictionary import about, aligned, counts, figures
 
 def split_output(scenario: Scenario, dataset: Dataset) -> Output:
     """Show the sets that a run of the scenario works with."""
-    seed = stream_seed(scenario.seed, "cohort")
+    seed = cohort_seed(scenario)
     if scenario.data.redraw:
         dataset = drawn_data(scenario.data, seed)
     division = division_of(scenario, dataset, seed)

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from tclearn.config.data import divided, timeline_of
+from tclearn.config.data import cohort_seed, divided, timeline_of
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import IgnoreConsent, hospital_of
 from tclearn.config.load import check_code, scenario_digest
@@ -12,7 +12,6 @@ from tclearn.config.notices import Opinion
 from tclearn.config.plugin_refs import is_own
 from tclearn.config.provenance import Provenance, provenance
 from tclearn.config.quorum_sets import declared_quorum_sets
-from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.consensus.quorums.bitsets import Trust
@@ -173,9 +172,9 @@ def found(
 def _data(
     scenario: Scenario, secrets: Mapping[NodeId, SaltSecrets] | None
 ) -> tuple[Cohort, CommittedData | None]:
-    seed = stream_seed(scenario.seed, "cohort")
     if not scenario.keeps_blocks:
-        return divided(scenario, seed), None
+        return divided(scenario), None
+    seed = cohort_seed(scenario)
     timeline = timeline_of(scenario, seed)
     if scenario.data.random_salts and secrets is None:
         secrets = drawn_secrets(scenario.hospitals)

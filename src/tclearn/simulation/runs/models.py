@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from tclearn.config.data import divided, fitted_by
 from tclearn.config.models import LogisticModel, MlpModel
-from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
@@ -90,9 +89,9 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
         raise ReportError(
             f"{run}: the data define the model's inputs, and they were not found: {files}"
         )
-    file, seed = recorded_model(run, height).file, stream_seed(scenario.seed, "cohort")
+    file = recorded_model(run, height).file
     if isinstance(scenario.model, LogisticModel | MlpModel):
         spec = spec_of(file)
     else:
-        spec = architecture(scenario.model, divided(there, seed))
-    return Prepared(fitted_by(there, seed), as_module(spec, from_bytes(spec, file))).eval()
+        spec = architecture(scenario.model, divided(there))
+    return Prepared(fitted_by(there), as_module(spec, from_bytes(spec, file))).eval()

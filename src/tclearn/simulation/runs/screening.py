@@ -8,7 +8,7 @@ from typing import Any, Final, Literal
 
 from tclearn.config.data import divided
 from tclearn.config.errors import ScenarioError
-from tclearn.config.rng import stream, stream_seed
+from tclearn.config.rng import stream
 from tclearn.fl.data import Samples
 from tclearn.fl.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
@@ -39,7 +39,7 @@ def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str,
         raise ScenarioError(
             f"the data of {run} were not found; restore them to their original path"
         )
-    cohort = divided(there, stream_seed(scenario.seed, "cohort"))
+    cohort = divided(there)
     return scenario.name, screen_test_set(cohort, source.file, count, scenario.seed, advance)
 
 
