@@ -1,9 +1,4 @@
-"""Inputs that users brought and that were misread; each folder describes its own in `case.md`.
-
-The cases without input files are tested next to their code: images in `tests/fl/test_images.py`,
-data frames in `test_data_check.py`, exported and leaked models in `test_model_export.py`, typed
-values in `test_typed_input.py`, huge updates in `tests/fl/test_aggregation.py`.
-"""
+"""Inputs that were once misread; their files are in `tests/cases`."""
 
 import shutil
 
@@ -12,11 +7,10 @@ import pytest
 from tclearn.config.data import read_data
 from tclearn.config.delay_files import read_delays
 from tclearn.config.load import load
-from tests.support.places import SHARED, needs
+from tests.support.places import ROOT, SHARED, needs
 from tests.support.program import called, one_object
 
-CASES = SHARED / "cases"
-pytestmark = needs(CASES)
+CASES = ROOT / "tests" / "cases"
 
 
 def check(case, *settings):
