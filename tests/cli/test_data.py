@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.fl.test_tables import HEART, SITES, clinics, written
 from tests.support.places import needs
 from tests.support.program import called
+from tests.support.tables import HEART, SITES, clinics, written
 
 
 def scenario(folder: Path, *data: str, hospitals: str = "by-site") -> Path:

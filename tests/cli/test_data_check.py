@@ -11,8 +11,8 @@ import pytest
 import tclearn
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import load
-from tests.fl.test_tables import written
 from tests.support.program import called
+from tests.support.tables import written
 
 CHANCE = np.random.default_rng(5)
 COUNT = 240

@@ -9,7 +9,7 @@ import pytest
 
 from tclearn.fl.data.builtin_datasets import _WDBC
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
-from tests.fl.test_data_marks import smooth
+from tests.support.learning import smooth
 from tests.support.program import called
 
 

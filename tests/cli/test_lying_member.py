@@ -9,10 +9,10 @@ from tclearn.config.load import load
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.notice import EvidenceNotice, Misconduct
 from tclearn.reports.blocks import excluded, read_replica
-from tests.cli.test_fuzz_liar import WAYS, Rewritten, unsigned
 from tests.corpus.attacks import put_blob
-from tests.simulation.runs.test_resuming import stopped_after
 from tests.support.forge import Forge, model_bytes
+from tests.support.interruption import stopped_after
+from tests.support.lying_member import WAYS, Rewritten, unsigned
 from tests.support.places import CAMPAIGN
 from tests.support.program import one_object, tclearn
 

@@ -15,8 +15,7 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import Confirm, Nominate, Prepare, ScpStatement, Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-
-from .test_scp_random import VALUES, Network, flat, names
+from tests.support.scp_network import VALUES, Network, flat, names
 
 V0, V1, V2, V3 = names(4)
 LOW, HIGH = VALUES[:2]

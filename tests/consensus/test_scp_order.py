@@ -34,8 +34,7 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-
-from .test_scp_random import VALUES, Network, check_honest, flat, two_level
+from tests.support.scp_network import VALUES, Network, check_honest, flat, two_level
 
 X, Y, Z = VALUES
 Q, R = Digest(b"q" * 32), Digest(b"r" * 32)

@@ -24,10 +24,9 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import Nominate, ScpStatement
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-
-from .test_scp_random import SETTINGS, Network, flat
-from .test_scp_voting import VALUES, some_statement
-from .test_trust import NODES, tree
+from tests.support.quorum_trees import NODES, tree
+from tests.support.scp_network import SETTINGS, Network, flat
+from tests.support.scp_statements import VALUES, some_statement
 
 BEGIN = Begin(1, NODES[0], Digest(bytes(32)), sha256(b"previous"))
 

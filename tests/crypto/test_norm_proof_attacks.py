@@ -31,6 +31,7 @@ from tclearn.crypto.norm_proof.wire import (
     encode_proof,
     params_digest,
 )
+from tests.support.norm_proof_faults import slack_for, with_a_large_entry
 from tests.support.norm_proof_forger import (
     CONTEXT,
     LAYERED,
@@ -70,10 +71,6 @@ def accept(params: Params, forgery: Forgery) -> None:
     )
 
 
-def slack_for(params: Params, values: Ints) -> list[tuple[int, ...]]:
-    return [four_squares(Stream(b"slack"), params.layers[0].bound ** 2 - squared_norm(values))]
-
-
 # Norms.
 
 
@@ -85,13 +82,6 @@ def test_the_harness_itself_makes_proofs_that_verify(name: str) -> None:
         forgery = forge(params, values, Cheat(slack=slack_for(params, values), large=large))
         assert forgery.constants == [0, 0, 0]
         accept(params, forgery)
-
-
-def with_a_large_entry(mask: Ints) -> Ints:
-    """The largest that an honest response has is about five times the deviation."""
-    changed = mask.copy()
-    changed[0, 0] = 15 * int(mask.std())
-    return changed
 
 
 @pytest.mark.parametrize("masked", [lambda mask: mask * 5 // 4, with_a_large_entry])

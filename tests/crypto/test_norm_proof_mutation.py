@@ -19,9 +19,15 @@ from tclearn.crypto.norm_proof.residues import Q
 from tclearn.crypto.norm_proof.wire import COMMITMENT_MAGIC, decode_commitment, decode_proof
 from tests.corpus.mutants import mutants
 from tests.corpus.proof_mutants import FILES, Case, verdict
-from tests.crypto.test_norm_proof_attacks import slack_for, with_a_large_entry
-from tests.crypto.test_norm_proof_sums import WRONG, openings, total
-from tests.crypto.test_norm_proof_wire import BAD_ARRAYS, MALFORMED
+from tests.support.norm_proof_faults import (
+    BAD_ARRAYS,
+    MALFORMED,
+    WRONG,
+    openings,
+    slack_for,
+    total,
+    with_a_large_entry,
+)
 from tests.support.norm_proof_forger import (
     CONTEXT,
     LAYERED,

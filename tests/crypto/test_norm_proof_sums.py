@@ -1,6 +1,5 @@
 """Level 1 and level 2: sums that open sums of commitments, and responses that convict."""
 
-from collections.abc import Callable
 from dataclasses import replace
 
 import numpy as np
@@ -8,7 +7,6 @@ import pytest
 
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.norm_proof import (
-    Opening,
     Params,
     centre,
     check_response,
@@ -23,20 +21,8 @@ from tclearn.crypto.norm_proof.matrices import public_matrices, vectors
 from tclearn.crypto.norm_proof.residues import Ints, Q
 from tclearn.crypto.norm_proof.ring import inverse, transform
 from tclearn.crypto.norm_proof.wire import encode_commitment
+from tests.support.norm_proof_faults import MEMBERS, PLAIN_MODULUS, WRONG, openings, total
 from tests.support.norm_proof_forger import CONTEXT, LAYERED, THREE, secret, vector
-
-MEMBERS = 3
-PLAIN_MODULUS = 2**28 - 57
-"""t, the plaintext modulus of the specification."""
-
-
-def openings(params: Params) -> list[Opening]:
-    return [commit(params, vector(params, seed=seed), secret(seed)) for seed in range(MEMBERS)]
-
-
-def total(found: list[Opening]) -> Ints:
-    result: Ints = np.sum([opening.payload for opening in found], axis=0)
-    return result
 
 
 @pytest.mark.parametrize("params", [THREE, LAYERED], ids=["three blocks", "layers"])
@@ -57,38 +43,6 @@ def test_a_sum_around_a_centre_is_a_sum_of_the_vectors_themselves() -> None:
     assert np.array_equal(summed, expected)
     with pytest.raises(ProofError, match="expected shorter"):
         check_sum(THREE, commitments, total(found))
-
-
-def changed(place: tuple[int, int, int], by: int) -> Callable[[Ints], Ints]:
-    def change(found: Ints) -> Ints:
-        found[place] += by
-        return found
-
-    return change
-
-
-WRONG: dict[str, Callable[[Ints], object]] = {
-    "a value one more": changed((0, 0, 0), 1),
-    "a value one less": changed((2, 3, 100), -1),
-    "randomness one more": changed((-1, -1, -1), 1),
-    "secret part one more": changed((0, THREE.width, 3), 1),
-    "padding": changed((2, 3, 255), 1),
-    "a whole q": changed((0, 0, 0), Q),
-    "q modulo t": lambda found: np.where(
-        found == found[0, 0, 0], (found + Q) % PLAIN_MODULUS, found
-    ),
-    "all zero": lambda found: found * 0,
-    "twice": lambda found: found * 2,
-    "negated": lambda found: -found,
-    "the least int64": lambda found: np.full(found.shape, np.iinfo(np.int64).min),
-    "the largest int64": lambda found: np.full(found.shape, np.iinfo(np.int64).max),
-    "floats": lambda found: found.astype(np.float64),
-    "NaN": lambda found: np.full(found.shape, np.nan),
-    "objects": lambda found: found.astype(object),
-    "a block less": lambda found: found[:-1],
-    "an axis more": lambda found: found[None],
-    "nothing": lambda _: None,
-}
 
 
 @pytest.mark.parametrize("name", WRONG)

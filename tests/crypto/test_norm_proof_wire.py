@@ -35,6 +35,7 @@ from tclearn.crypto.norm_proof.wire import (
     proof_size_max,
     responses,
 )
+from tests.support.norm_proof_faults import BAD_ARRAYS, MALFORMED
 from tests.support.norm_proof_forger import CONTEXT, ONE, TOYS, secret, vector
 from tests.support.places import CAMPAIGN
 
@@ -161,28 +162,6 @@ def test_tampering_is_seen_at_every_offset(claims: dict[str, Claim]) -> None:
 
 # Malformed input.
 
-MALFORMED: dict[str, Callable[[bytes], object]] = {
-    "nothing": lambda _: b"",
-    "the magic alone": lambda data: data[:4],
-    "the head alone": lambda data: data[:133],
-    "one byte less": lambda data: data[:-1],
-    "one byte more": lambda data: data + b"\0",
-    "half": lambda data: data[: len(data) // 2],
-    "zeros": lambda data: bytes(len(data)),
-    "ones": lambda data: b"\xff" * len(data),
-    "the head and ones": lambda data: data[:133] + b"\xff" * (len(data) - 133),
-    "the head and zeros": lambda data: data[:133] + bytes(len(data) - 133),
-    "another version": lambda data: b"PQL\x01" + data[4:],
-    "twice": lambda data: data + data,
-    "a megabyte more": lambda data: data + bytes(10**6),
-    "None": lambda _: None,
-    "a number": lambda _: 5,
-    "a text": lambda data: data.hex(),
-    "a list": list,
-    "a bytearray": bytearray,
-    "an array": lambda data: np.frombuffer(data, np.uint8),
-}
-
 
 @pytest.mark.parametrize("name", MALFORMED)
 def test_malformed_bytes_are_refused_quickly_in_bounded_memory(
@@ -222,26 +201,6 @@ def test_an_enormous_proof_is_refused_by_its_length(claims: dict[str, Claim]) ->
     found = refused(replace(claims["one block"], proof=huge))
     assert found.startswith(f"proof: expected {proof_size_max(ONE)} bytes at most")
     assert time.process_time() - start - made < 0.5
-
-
-BAD_ARRAYS: dict[str, Callable[[Ints], object]] = {
-    "floats": lambda a: a.astype(np.float64),
-    "NaN": lambda a: np.full(a.shape, np.nan),
-    "infinity": lambda a: np.full(a.shape, np.inf),
-    "objects": lambda a: a.astype(object),
-    "int32": lambda a: a.astype(np.int32),
-    "uint64": lambda a: a.astype(np.uint64),
-    "a list": lambda a: a.tolist(),
-    "None": lambda _: None,
-    "a row less": lambda a: a[:-1],
-    "an axis more": lambda a: a[None],
-    "the least int64": lambda a: np.full(a.shape, np.iinfo(np.int64).min),
-    "the largest int64": lambda a: np.full(a.shape, np.iinfo(np.int64).max),
-    "2^53": lambda a: np.full(a.shape, 2**53 + 1),
-    "q more": lambda a: a + Q,
-    "q less": lambda a: a - Q,
-    "one more": lambda a: a + 1,
-}
 
 
 @pytest.mark.parametrize("field", ARRAYS)

@@ -13,9 +13,8 @@ from tclearn.fl.aggregation import rules
 from tclearn.fl.aggregation.rules import RULES, Setting, check_chain, combined
 from tclearn.fl.aggregation.sorting import sorted_columns
 from tclearn.fl.errors import SpecError
-from tests.support.places import SHARED, needs
-
-BYZFL = SHARED / "vectors" / "byzfl" / "byzfl.json"
+from tests.support.learning import BYZFL
+from tests.support.places import needs
 
 OURS: dict[str, Callable[[torch.Tensor, int], torch.Tensor]] = {
     "average": lambda x, _: rules.mean(x),

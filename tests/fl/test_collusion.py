@@ -20,8 +20,7 @@ from tclearn.fl.collusion import (
 from tclearn.fl.model import unflatten
 from tclearn.fl.round import Combination, let_through
 from tclearn.fl.validate import evaluate
-from tests.fl.test_aggregation import BYZFL
-from tests.fl.test_round import ADMISSION, COHORT, SPEC, honest
+from tests.support.learning import ADMISSION, BYZFL, COHORT, SPEC, honest
 from tests.support.places import needs
 
 

@@ -19,6 +19,7 @@ from tclearn.fl.watermarking.learnable import mark_learnably, trace_training
 from tclearn.fl.watermarking.seals import ALGORITHM, changed_rows, seal_inside, sealed, unsealed
 from tclearn.fl.watermarking.signs import named
 from tclearn.fl.watermarking.tables import mark_table, trace_table
+from tests.support.learning import smooth
 from tests.support.places import SHARED, needs
 
 pin()
@@ -28,16 +29,6 @@ NAMES = tuple(f"destination-{number}" for number in range(8))
 SIGNER = private_key(ALGORITHM, KEY)
 PNEUMONIA = SHARED / "data" / "medmnist" / "pneumoniamnist_28_rebuilt.npz"
 DIGITS = np.full(30, 6)
-
-
-def smooth(count: int, side: int = 32, seed: int = 0) -> Images:
-    """Pictures of soft blobs, with white and black in them."""
-    chance = np.random.default_rng(seed)
-    across, down = np.meshgrid(np.arange(side), np.arange(side))
-    at = chance.uniform(0, side, (count, 2, 1, 1))
-    distance = np.hypot(across - at[:, 0], down - at[:, 1])
-    images: Images = np.clip(262 - distance * 2, 0, 255).astype(np.uint8)
-    return images
 
 
 def test_a_batch_is_traced_to_its_destination_without_the_originals() -> None:

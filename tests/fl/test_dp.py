@@ -22,7 +22,7 @@ from tclearn.fl.net import net_of
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import norm_of
-from tests.fl.test_kernel import samples
+from tests.support.learning import samples
 
 pin()
 pytest.importorskip("dp_accounting")

@@ -11,14 +11,9 @@ from tclearn.fl.model import ModelSpec, Weights, flatten, initial_weights, logit
 from tclearn.fl.training.kernel import row_orders, slice_logits, slices_of, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
+from tests.support.learning import samples
 
 pin()
-
-
-def samples(count: int, width: int, classes: int, seed: int) -> Samples:
-    chance = np.random.default_rng(seed)
-    features = chance.normal(size=(count, width)).astype(np.float32)
-    return Samples(features, chance.integers(0, classes, count))
 
 
 def by_autograd(

@@ -27,7 +27,7 @@ from tclearn.fl.training.kernel import slices_of, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate
-from tests.fl.test_kernel import samples
+from tests.support.learning import samples
 
 pin()
 

@@ -5,31 +5,13 @@ import torch
 
 from tclearn.fl.admission import Admission, UpdateStatus, admit, are_too_long, harms
 from tclearn.fl.baselines import baselines
-from tclearn.fl.data import Iid, breast_cancer, split
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, flatten, initial_weights
+from tclearn.fl.model import initial_weights
 from tclearn.fl.round import Combination, step
-from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
-from tclearn.fl.training.spec import TrainingSpec
+from tests.support.learning import ADMISSION, COHORT, SPEC, TRAINING, honest
 
 pin()
-
-SPEC = ModelSpec("logistic", 30, 2)
-TRAINING = TrainingSpec(2, 16, 0.1)
-COHORT = split(
-    breast_cancer(), 7, Iid(), global_ppm=200_000, local_ppm=250_000, test_ppm=200_000, seed=1
-)
-ADMISSION = Admission(times_median=3, class_loss=0.05)
-
-
-def honest() -> tuple[torch.Tensor, list[torch.Tensor]]:
-    """A base and what seven hospitals make of it."""
-    start = initial_weights(SPEC, 1)
-    start = train(SPEC, start, COHORT.shares[0].train, TRAINING, 5)
-    base = flatten(start)
-    trained = [train(SPEC, start, share.train, TRAINING, 1) for share in COHORT.shares]
-    return base, [flatten(each) - base for each in trained]
 
 
 def test_each_update_has_a_fate_of_its_own() -> None:

@@ -15,10 +15,9 @@ from tclearn.fl.data.sources import from_csv, read_files
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
 from tests.support.places import SHARED, needs
+from tests.support.tables import HEART, SITES, clinics, written
 
-HEART = SHARED / "data" / "heart"
 PNEUMONIA = SHARED / "data" / "medmnist" / "pneumoniamnist_28_rebuilt.npz"
-SITES = ("cleveland", "hungarian", "switzerland", "va")
 
 CLINICS = TableSpec(
     "outcome",
@@ -29,25 +28,6 @@ CLINICS = TableSpec(
     missing_where={"chol": ("0",)},
     categories=("pain",),
 )
-
-
-def clinics(**cells: str) -> list[str]:
-    """A table of 40 rows of 20 patients at two sites; the fourth row may have other cells."""
-    names = ("hospital", "patient_id", "age", "chol", "pain", "outcome")
-    lines = [",".join(names)]
-    for row in range(40):
-        site = "ghent" if row < 20 else "lille"
-        values = [site, str(row // 2), str(30 + row), str(150 + row), "abc"[row % 3], str(row % 3)]
-        if row == 2:
-            values = [cells.get(name, value) for name, value in zip(names, values, strict=True)]
-        lines.append(",".join(values))
-    return lines
-
-
-def written(folder: Path, lines: list[str], name: str = "clinics.csv") -> Path:
-    path = folder / name
-    path.write_text("\n".join(lines) + "\n", encoding="utf-8")
-    return path
 
 
 def test_a_table_of_sites_patients_gaps_and_words_is_read(tmp_path: Path) -> None:

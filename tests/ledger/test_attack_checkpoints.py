@@ -38,7 +38,7 @@ from tests.corpus.attacks import (
     resealed,
     staged,
 )
-from tests.ledger.test_attack_matrix import Cell, shown
+from tests.support.attack_matrix import Cell, shown
 from tests.support.forge import Forge, start
 
 VALID, INVALID = Judgement.VALID, Judgement.INVALID

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.consensus.quorums.sets import QuorumSet
-from tclearn.ledger.audit import AuditOptions, Finding, Judgement, Level, audit_run
+from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
 from tclearn.ledger.evidence.verify import check_evidence
 from tclearn.ledger.format.block import Block, RecordType, core_hash, encode_block
 from tclearn.ledger.transparency.anchor import Anchor, format_anchor, parse_anchor
@@ -35,6 +35,7 @@ from tests.corpus.attacks import (
     whole,
     write_segment,
 )
+from tests.support.attack_matrix import Cell, shown
 from tests.support.forge import Forge, model_bytes, start
 
 VALID, PREFIX, INCOMPLETE, INVALID = (
@@ -46,8 +47,6 @@ VALID, PREFIX, INCOMPLETE, INVALID = (
 LEVELS = ("L0", "L1", "L2", "L3")
 OUTSIDE = ("genesis", "anchor", "replicas")
 
-Cell = tuple[str, ...]
-"""Findings as ``level code height [node]``; the node is h1 where none is named."""
 
 CUT: Cell = ("LA ROLLED_BACK -",)
 """The log ends before the anchored size."""
@@ -207,20 +206,6 @@ def blocks(forge: Forge) -> tuple[Block, ...]:
 @pytest.fixture(scope="module")
 def anchor(forge: Forge, blocks: tuple[Block, ...]) -> Anchor:
     return anchored(forge, blocks)
-
-
-def shown(findings: Sequence[Finding]) -> Cell:
-    return tuple(
-        " ".join(
-            [
-                finding.level,
-                finding.code,
-                "-" if finding.height is None else str(finding.height),
-                *([] if finding.node == "h1" else [finding.node or "-"]),
-            ]
-        )
-        for finding in findings
-    )
 
 
 def expected_at(row: Row, column: str) -> Cell:

@@ -7,16 +7,14 @@ for many more.
 """
 
 import json
-import os
 import struct
 import tracemalloc
 from base64 import b64encode
 from collections.abc import Callable
-from datetime import timedelta
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from tclearn.consensus.statements import (
@@ -63,19 +61,7 @@ from tests.corpus.attacks import H1, H2, H3, anchored, cosigned, head
 from tests.corpus.malformed import every_type
 from tests.corpus.proofs import NO_PROOF, chain_with, coalition, false_proof, unchanged
 from tests.support.forge import Forge, model_bytes, start
-from tests.support.places import CAMPAIGN
-
-DEADLINE = timedelta(seconds=5)
-
-
-def fuzzed(max_examples: int) -> settings:
-    """Bounded in number and time."""
-    return settings(
-        max_examples=max_examples * (50 if CAMPAIGN else 1),
-        deadline=DEADLINE,
-        derandomize="CI" in os.environ,
-    )
-
+from tests.support.fuzzing import JSON, edited, fuzzed, patched, places
 
 FORGE = Forge(count=3)
 BLOCKS = FORGE.blocks()
@@ -116,70 +102,6 @@ EVIDENCE = [
     *(encode_evidence(FORGE.equivocation(H1, each, each)) for each in ONE_OF_EACH_KIND),
     encode_evidence(false_proof(coalition(), H2, NO_PROOF)),
 ]
-
-LEAVES: st.SearchStrategy[Any] = (
-    st.none()
-    | st.booleans()
-    | st.sampled_from([-(2**64), -1, 0, 1, 2**31, 2**63 - 1, 2**63, 2**64 - 1])
-    | st.binary(max_size=40)
-    | st.sampled_from([bytes(31), bytes(32), bytes(64), bytes(8193)])
-    | st.text(st.characters(exclude_categories=["Cs"]), max_size=20)
-    | st.sampled_from(["", "h1", "model", "genesis", "rejected", "x" * 300])
-)
-VALUES = st.recursive(
-    LEAVES,
-    lambda inner: (
-        st.lists(inner, max_size=4)
-        | st.dictionaries(st.text("abcdef", max_size=3), inner, max_size=4)
-    ),
-    max_leaves=8,
-)
-
-
-def places(value: Any, way: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
-    """The way to each value inside a value."""
-    keys: Any = ()
-    if isinstance(value, dict):
-        keys = value
-    elif isinstance(value, list):
-        keys = range(len(value))
-    return [way, *(place for key in keys for place in places(value[key], (*way, key)))]
-
-
-@st.composite
-def edited(draw: st.DrawFn, value: Any) -> Any:
-    """A value in which one to three others stand, are gone, are there twice or under other keys."""
-    holder = {"value": value}
-    for _ in range(draw(st.integers(1, 3))):
-        way = draw(st.sampled_from(places(holder)[1:]))
-        place: Any = holder
-        for key in way[:-1]:
-            place = place[key]
-        last = way[-1]
-        match draw(st.sampled_from(["put", "drop", "twice", "rename", "add"])):
-            case "put":
-                place[last] = draw(VALUES)
-            case "drop" if len(way) > 1:
-                del place[last]
-            case "twice" if isinstance(place, list):
-                place.insert(last, place[last])
-            case "rename" if isinstance(place, dict) and len(way) > 1:
-                place[draw(st.text("abcdef", max_size=5))] = place.pop(last)
-            case "add" if isinstance(place[last], dict):
-                place[last][draw(st.text("abcdef", max_size=5))] = draw(VALUES)
-            case _:
-                place[last] = draw(LEAVES)
-    return holder["value"]
-
-
-@st.composite
-def patched(draw: st.DrawFn, data: bytes, pieces: st.SearchStrategy[bytes]) -> bytes:
-    """Bytes with one to three places replaced, taken out or put in."""
-    for _ in range(draw(st.integers(1, 3))):
-        at = draw(st.integers(0, len(data)))
-        size = draw(st.sampled_from([0, 1, 2, 4, 100]))
-        data = data[:at] + draw(pieces) + data[at + size :]
-    return data
 
 
 def bounded(read: Callable[[bytes], object], data: bytes, error: type[Exception]) -> object:
@@ -313,20 +235,6 @@ def test_a_note_with_pieces_of_notes_is_refused_or_has_its_one_form(data: bytes)
     found: Any = bounded(parse_note, data, CheckpointError)
     if found is not None:
         assert format_note(found) == data
-
-
-JSON = st.recursive(
-    st.none()
-    | st.booleans()
-    | st.integers(-(10**30), 10**30)
-    | st.floats()
-    | st.text(max_size=10)
-    | st.sampled_from(["\ud800", "0" * 64, "h1", "tclearn-anchor/v1", "F32", "I64"]),
-    lambda inner: (
-        st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=5), inner, max_size=3)
-    ),
-    max_leaves=6,
-)
 
 
 @fuzzed(200)

@@ -9,8 +9,8 @@ from tclearn.ledger.format.body import BODY, CANDIDATE
 from tclearn.ledger.format.notice import RollBackNotice
 from tclearn.ledger.format.recall import RecallEvidence, RecallGround, Trigger
 from tclearn.ledger.format.versions.v4 import FORMAT_4
-from tests.ledger.test_membership import H3, Coalition, codes
 from tests.support.forge import Forge, model_bytes
+from tests.support.membership import H3, Coalition, codes
 
 TRIGGER = Trigger(0, ((1, -5_000_000),), 100_000)
 EVIDENCE = RecallEvidence(RecallGround.BACKDOOR, 2, (0, 400_000), TRIGGER)

@@ -22,6 +22,7 @@ from pathlib import Path
 import pytest
 
 import tclearn
+from tests.support.documents import DOCUMENTS
 from tests.support.places import ROOT
 from tests.support.program import tclearn as program
 
@@ -34,7 +35,6 @@ SHOWN = (
     *(ROOT / "docs" / f"{name}.md" for name in ("own-code", "quorums", "vault")),
 )
 """The documents whose commands are run."""
-DOCUMENTS = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
 COLUMN_COUNT = 100
 """Width of the terminal that the README shows."""
 OMITTED = "…"

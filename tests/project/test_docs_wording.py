@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.project.test_docs_readme import DOCUMENTS
+from tests.support.documents import DOCUMENTS
 from tests.support.places import ROOT
 
 DIARY = re.compile(

@@ -7,20 +7,7 @@ import pytest
 
 from tclearn.reports.animation import AnimationPart, gather
 from tclearn.simulation.runs.errors import ReportError
-
-HOSPITALS = ("a", "b", "c")
-
-
-def sent(time_us: int, at: str, kind: str = "vote", slot: int = 1) -> dict[str, Any]:
-    words = {"kind": kind, "by": at, "slot": slot, "bytes": 100}
-    return {"time_us": time_us, "event": "send", "at": at} | words
-
-
-def arrived(
-    time_us: int, at: str, sender: str, kind: str = "vote", slot: int = 1
-) -> dict[str, Any]:
-    words = {"from": sender, "kind": kind, "by": sender, "slot": slot}
-    return {"time_us": time_us, "event": "deliver", "at": at} | words
+from tests.support.traces import HOSPITALS, arrived, many, sent
 
 
 def ways(part: AnimationPart | None, index: int = 0) -> list[tuple[int, int, int, int]]:
@@ -92,17 +79,6 @@ def test_what_hospitals_come_to_is_told_in_order() -> None:
         (1, "records", "rejected"),
     ]
     assert part.slots[0].down == (2,)
-
-
-def many(slots: int) -> list[dict[str, Any]]:
-    return [
-        event
-        for slot in range(1, slots + 1)
-        for event in (
-            sent(100 * slot, "a", slot=slot),
-            arrived(100 * slot + 9, "b", "a", slot=slot),
-        )
-    ]
 
 
 def test_special_slots_come_first_and_the_page_knows_what_is_missing() -> None:

@@ -7,8 +7,7 @@ from tclearn.reports import blocks, run_charts
 from tclearn.reports.animation import ORDINARY_MAX, gather
 from tclearn.reports.chart import ChartAxis, HeatMap
 from tclearn.reports.vega.cells import heat_map
-
-from .test_animation import HOSPITALS, many
+from tests.support.traces import HOSPITALS, many
 
 
 @pytest.fixture(scope="module")

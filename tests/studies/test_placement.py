@@ -10,7 +10,7 @@ from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.simulation.adversaries.splitting import minimum_splitting, splits
 from tclearn.studies.errors import StudyError
 from tclearn.studies.placement import Placement, Purpose, place, purpose_of
-from tests.studies.test_theory import organisations, scenario
+from tests.support.trust_scenarios import organisations, scenario
 
 PLACEMENTS: tuple[Placement, ...] = ("last", "first", "random", "targeted")
 PURPOSES: tuple[Purpose, ...] = ("stop", "lie", "convince")

@@ -20,8 +20,8 @@ from tclearn.studies.placement import place
 from tclearn.studies.random_faults import Chance, drawn
 from tclearn.studies.statistics import paired_rates_interval
 from tclearn.studies.theory import chance_theory
-from tests.studies.test_theory import organisations, scenario
 from tests.support.studies import Here, planned, run
+from tests.support.trust_scenarios import organisations, scenario
 
 SILENCE, SPLIT = {"kind": "silence"}, {"kind": "split"}
 TAGS: dict[str, dict[str, list[str]]] = {

@@ -26,28 +26,13 @@ from tclearn.studies.task import Task
 from tclearn.studies.theory import family_theory, theory_of
 from tests.support.studies import formula_of
 from tests.support.trials import VOTING
+from tests.support.trust_scenarios import organisations, scenario
 
 SILENCE = {"kind": "silence"}
 SPLIT = {"kind": "split"}
 REJECT = {"kind": "bias", "verdict": "reject"}
 ACCEPT = {"kind": "bias", "verdict": "accept"}
 NOTHING_GOOD = Verdicts(0, 0)
-
-
-def scenario(hospitals: int | list[str], **more: Any) -> Scenario:
-    said = {"scenario": "s", "hospitals": hospitals, "rounds": 1}
-    return Scenario.model_validate(said | more)
-
-
-def organisations(threshold: int, count: int, inner: int, size: int, **more: Any) -> Scenario:
-    groups = [[f"o{number}-{letter}" for letter in "abcdef"[:size]] for number in range(count)]
-    inner_sets = [{"threshold": inner, "validators": group} for group in groups]
-    protocol = {
-        "rule": "quorum-sets",
-        "quorum_sets": {"default": {"threshold": threshold, "inner_sets": inner_sets}},
-        **more.pop("protocol", {}),
-    }
-    return scenario([name for group in groups for name in group], protocol=protocol, **more)
 
 
 def family(base, of, fault, *, placement="last", verdicts=None, level=0.5, first=0, last=None):

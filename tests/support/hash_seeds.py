@@ -33,8 +33,7 @@ from tclearn.simulation.engine.network.network import RoutedNetwork
 from tclearn.simulation.engine.network.partitions import disturbances_of
 from tclearn.simulation.engine.network.topology import Routes, build
 from tclearn.studies.replication import full_row, protocol_row
-from tests.analysis.exploration.test_guided import attacked
-from tests.analysis.exploration.test_search import explored, system
+from tests.support.exploration import attacked, explored, system
 from tests.support.program import one_object, tclearn
 from tests.support.trials import MINUTE_US, coalition, faults
 

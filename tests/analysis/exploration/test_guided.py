@@ -17,19 +17,10 @@ from tclearn.config.load import parse
 from tclearn.config.plugins import OwnCodeError
 from tclearn.consensus.messages import Receive
 from tclearn.simulation.consensus_only.properties import Property
-from tests.analysis.exploration.test_search import system
 from tests.mutants.catalogue import MUTANTS
+from tests.support.exploration import attacked, system
 from tests.support.own_code import EXAMPLES, allowed
 from tests.support.places import CAMPAIGN
-
-
-def attacked(testbed, faulty, runs, seed=42):
-    """The first run with a violation, or else the last one; and the coverage."""
-    search = GuidedSearch(testbed, faulty, seed)
-    for _ in range(runs):
-        if (run := search.attack()).violation:
-            break
-    return run, search.coverage
 
 
 def own(folder, example, old="", new=""):

@@ -1,7 +1,5 @@
 """Which systems exploration breaks, and which it does not: bounds, and bugs put in on purpose."""
 
-from collections.abc import Callable, Mapping
-
 import pytest
 
 import tclearn.consensus.protocols.pbft.node
@@ -13,23 +11,18 @@ from tclearn.analysis.exploration.twins.configurations import Pace
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import (
     FAIR_BATCH,
-    TwinsResult,
-    decision_rounds,
     search,
     violation_in,
 )
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.analysis.exploration.twins.trace import trace
-from tclearn.config.sections import ProtocolSection
 from tclearn.consensus.messages import (
     AgreementInput,
     Broadcast,
     Justified,
     Output,
     Record,
-    Restorable,
 )
-from tclearn.consensus.protocols.authority import trusting_only
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.protocols.scp import ScpNode
 from tclearn.consensus.protocols.scp.voting import Tally
@@ -38,35 +31,9 @@ from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.properties import Property
-from tclearn.simulation.engine.nodes import agreement
+from tests.support.exploration import ALL, Rule, explored, system
 
-Rule = Callable[[list[NodeId]], QuorumSet]
-ALL = Limit()
 OTHERS = "hospital-2, hospital-3, hospital-4"
-
-
-def system(protocol: str, count: int, rule: Rule = two_thirds_of) -> System:
-    hospitals = [NodeId(f"hospital-{number}") for number in range(1, count + 1)]
-    section = ProtocolSection.model_validate(
-        {"name": protocol} | ({"authority": hospitals[0]} if protocol == "authority" else {})
-    )
-    sets: Mapping[NodeId, QuorumSet] = dict.fromkeys(hospitals, rule(hospitals))
-    if section.authority is not None:
-        sets = trusting_only(section.authority, hospitals)
-    trust = Trust(sets)
-
-    def make(node: NodeId) -> Restorable:
-        return agreement(section, node, trust)
-
-    return System(sets, protocol, section.round_timeout_us, make, section.authority)
-
-
-def explored(
-    of: System, faulty: int, cuts: int, limit: Limit = ALL, *, live: bool = False
-) -> tuple[Lockstep, TwinsResult]:
-    lockstep = Lockstep(of, Pace())
-    bounds = Bounds(cuts, faulty, decision_rounds(lockstep))
-    return lockstep, search(lockstep, Space(of, bounds), limit, live=live)
 
 
 BROKEN = [

@@ -25,7 +25,7 @@ from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.shrinking import shrink
-from tests.analysis.exploration.test_search import system
+from tests.support.exploration import system
 
 
 @pytest.mark.parametrize(("size", "kinds"), [(1, 5), (2, 4), (3, 3), (4, 2), (3, 7)])

@@ -15,7 +15,7 @@ from tclearn.consensus.messages import AgreementInput, Begin, Broadcast, Justifi
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId
-from tests.analysis.exploration.test_search import system
+from tests.support.exploration import system
 
 PROTOCOLS = ["majority", "authority", "pbft", "scp"]
 

@@ -16,8 +16,8 @@ from tclearn.analysis.exploration.schedules.systematic import SystematicSearch
 from tclearn.analysis.exploration.system import value_digests
 from tclearn.consensus.statements import values_of
 from tclearn.simulation.consensus_only.properties import Property
-from tests.analysis.exploration.test_search import system
 from tests.mutants.catalogue import MUTANTS
+from tests.support.exploration import system
 from tests.support.places import CAMPAIGN
 
 

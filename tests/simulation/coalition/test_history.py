@@ -6,8 +6,7 @@ from typing import Any
 from tclearn.analysis.replay import audit_by_replay
 from tclearn.config.load import parse
 from tests.support.engine import crash, faults, run
-
-from .test_fl_only import check_equal
+from tests.support.fl_only import check_equal
 
 HISTORY: dict[str, Any] = {
     "rounds": 9,

@@ -1,6 +1,6 @@
 """Notices in the full engine: evidence that convicts, quarantine, and what neither may do."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -9,44 +9,36 @@ from typing import Any
 import pytest
 from ruamel.yaml import YAML
 
-from tclearn.config.load import parse
 from tclearn.consensus.quorums.sets import quorum_set_digest
-from tclearn.consensus.statements import Nominate, Statement, Verdict, signing_fields
+from tclearn.consensus.statements import Nominate
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.algorithm import Algorithm
-from tclearn.crypto.keys.envelope import Signed, sign_value
+from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import private_key
 from tclearn.ledger.evidence.verify import (
     Equivocation,
     check_exhibit,
-    encode_evidence,
-    evidence_subject,
-    notice_of,
 )
 from tclearn.ledger.format.attestation import attestations
-from tclearn.ledger.format.block import Block, RecordType, core_hash
-from tclearn.ledger.format.body import Candidate
+from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.ledger.format.genesis import Genesis, Member
+from tclearn.ledger.format.genesis import Member
 from tclearn.ledger.format.notice import (
     Action,
     EvidenceNotice,
     MembershipNotice,
-    Misconduct,
     QualityNotice,
     membership,
 )
 from tclearn.ledger.format.seal import NodeSeal
-from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.coalition.bootstrap import found as founded
 from tclearn.simulation.coalition.hospital.validation import judge
-from tclearn.simulation.coalition.state.evidence_pool import EvidencePool
 from tclearn.simulation.coalition.state.slot import Slot
 from tclearn.simulation.coalition.wire.messages import Draft, ReviewRequest, UpdateMessage
 from tclearn.simulation.engine.host import Host
 from tests.support.engine import PROTOCOLS, SMALL, Run, faults, run
+from tests.support.notices import Court, Matter, pool_that_says
 from tests.support.program import one_object, tclearn
 
 TWO_FACED = faults("{kind: twin, hospital: hospital-1}")
@@ -55,8 +47,6 @@ NODES = [NodeId(f"hospital-{number}") for number in range(1, 5)]
 H1, H2, H3, H4 = NODES
 
 POISON = "{{kind: poison, hospital: {}, attack: nan, from_round: {}, until_round: {}}}"
-
-Matter = tuple[Candidate, bytes] | tuple[Candidate, bytes, tuple[NodeSeal, ...]]
 
 
 def check_held(found: Run, **other: str) -> None:
@@ -141,58 +131,6 @@ def test_the_cores_are_the_same_when_the_signatures_are_not(tmp_path: Path) -> N
 
 
 # Evidence that proves nothing, or again
-
-
-class Court:
-    """Makes evidence as whoever holds every key could: true and false."""
-
-    def __init__(self, genesis: Block) -> None:
-        self.genesis = genesis
-        self.keys = founded(parse(SMALL, "small.yaml")).keys  # of the seed alone
-        self.chain_id = core_hash(genesis.core)
-        body = genesis.core.body
-        assert isinstance(body, Genesis)
-        self.quorum_sets = body.quorum_sets
-        self.witnesses = body.witnesses
-
-    def signed(self, node: NodeId, statement: Statement, by: NodeId | None = None) -> Any:
-        digest = quorum_set_digest(self.quorum_sets[node])
-        label, fields = signing_fields(statement, self.chain_id, node, digest)
-        signature = sign_value(self.keys[by or node], label, fields)
-        return Signed(statement, node, signature)
-
-    def verdict(self, accept: bool) -> Verdict:
-        return Verdict(1, sha256(b"candidate"), accept, "ok", ())
-
-    def equivocation(self, node: NodeId, by: NodeId | None = None) -> Equivocation:
-        both = (self.signed(node, self.verdict(accept), by) for accept in (True, False))
-        return Equivocation(self.chain_id, *both)
-
-    def motion(self, evidence: Equivocation, *culprits: NodeId) -> Matter:
-        """A notice of it, whether it is so or not."""
-        accused = culprits or (evidence.first.node,)
-        subject = evidence_subject(evidence)
-        notice = EvidenceNotice(Misconduct.EQUIVOCATION, accused, subject)
-        return notice, encode_evidence(evidence)
-
-    def true(self, node: NodeId) -> Matter:
-        evidence = self.equivocation(node)
-        return notice_of(evidence, self.genesis), encode_evidence(evidence)
-
-
-def pool_that_says(
-    patch: pytest.MonkeyPatch, motions: Mapping[int, Callable[[Court], Matter]]
-) -> None:
-    """Let whoever leads the slot after a height propose this in the place of what it would."""
-    original = EvidencePool.next_motion
-
-    def next_motion(pool: EvidencePool, state: ChainState) -> Matter | None:
-        motion = motions.get(state.height)
-        if motion is None:
-            return original(pool, state)
-        return motion(Court(pool._genesis))
-
-    patch.setattr(EvidencePool, "next_motion", next_motion)
 
 
 def bad_signature(court: Court) -> Matter:

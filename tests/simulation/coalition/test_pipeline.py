@@ -11,8 +11,8 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.simulation.coalition.costs import PROFILES
-from tests.simulation.coalition.test_notices import pool_that_says
 from tests.support.engine import PROTOCOLS, Run, check_harmless, faults, run
+from tests.support.notices import pool_that_says
 
 SLOW = {"epochs": 1, "batch_size": 16}
 SLOW_NS = {"train_ns": 500_000, "validate_ns": 5_000, "sign_ns": 300_000, "verify_ns": 100_000}

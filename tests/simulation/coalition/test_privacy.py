@@ -14,8 +14,7 @@ from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.summary_text import privacy_words
 from tests.support.engine import MADE_BY
-
-from .test_fl_only import check_equal
+from tests.support.fl_only import check_equal
 
 pytest.importorskip("dp_accounting")
 

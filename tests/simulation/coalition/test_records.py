@@ -11,12 +11,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.analysis.replay.levels import with_replay
 from tclearn.config.data import timeline_of
-from tclearn.config.load import parse
 from tclearn.fl.data.timeline import NEVER, Calendar
 from tclearn.ledger import chain, models
-from tclearn.ledger.audit import AuditOptions, Level, audit_run
+from tclearn.ledger.audit import audit_run
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.attestation import update_attestation
 from tclearn.ledger.format.block import RecordType, core_hash
@@ -28,33 +26,9 @@ from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning import batch_training
 from tclearn.simulation.coalition.learning.judge import Judge
 from tclearn.simulation.runs.running import resume, run
-from tclearn.simulation.runs.walk import walk
+from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
 
-SCENARIO = """
-scenario: records
-rounds: 6
-hospitals: 4
-signature: Ed25519
-data: {source: ageing, arrivals: {rounds_per_year: 2, first: 40 %}}
-model: {kind: logistic}
-training: {scheme: fedavg, epochs: 1, learning_rate: 0.05}
-withdraw: [{patients: 20 %, from_round: 5}]
-"""
 CHEAT = "faults=[{kind: ignore-consent, hospital: hospital-2}]"
-LIST = "hospitals/hospital-1/records.json"
-
-
-def scenario(*changes):
-    return parse(SCENARIO, "records.yaml", overrides=changes)
-
-
-def steps_of(path):
-    return list(walk(path / "ledger" / "hospital-1"))
-
-
-def audit_with_data(path):
-    options = AuditOptions(Level.L5)
-    return with_replay(audit_run(path, options), path, options, lambda *_: None, None)
 
 
 @pytest.fixture(scope="module")
@@ -226,15 +200,6 @@ def test_without_the_private_folders_the_audit_gives_no_count(copy):
     report = audit_run(copy)
     assert (report.exit_status, report.consent) == (0, None)
     assert any("were not counted at hospital-1" in each for each in report.not_ruled_out)
-
-
-JSON = st.recursive(
-    st.none() | st.integers() | st.text(max_size=3),
-    lambda inner: (
-        st.lists(inner, max_size=2) | st.dictionaries(st.text(max_size=2), inner, max_size=2)
-    ),
-    max_leaves=4,
-)
 
 
 @settings(max_examples=60, deadline=None)

@@ -16,8 +16,7 @@ from tclearn.ledger.format.notice import OpinionNotice, QualityNotice
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.bootstrap import found
 from tclearn.simulation.runs.running import run
-
-from .test_records import audit_with_data, scenario, steps_of
+from tests.support.records import audit_with_data, scenario, steps_of
 
 SETTINGS = (
     "review={reviewers: 2, every: 2}",

@@ -21,8 +21,7 @@ from tclearn.ledger.storage.salt_secrets import read_salt_secrets
 from tclearn.simulation.coalition.bootstrap import found
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.runs.running import resume, run
-
-from .test_records import JSON, LIST, audit_with_data, scenario, steps_of
+from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
 
 SALTS = "hospitals/hospital-1/salts.json"
 

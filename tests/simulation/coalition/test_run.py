@@ -15,7 +15,7 @@ from tclearn.consensus.statements import Confirm, Nominate, Prepare, Verdict, Vi
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.audit import AuditReport, Judgement, audit_run
+from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.simulation.coalition.bootstrap import found
@@ -25,20 +25,10 @@ from tclearn.simulation.coalition.wire.messages import Draft, StatementMessage, 
 from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.trace import TraceWriter
+from tests.support.coalition_runs import QUICK, run
 from tests.support.engine import status_of
 from tests.support.forge import model_bytes
 from tests.support.places import CAMPAIGN
-
-QUICK = """
-scenario: quick
-seed: 3
-rounds: 2
-hospitals: 4
-model: {kind: logistic}
-training: {epochs: 2}
-signature: Ed25519
-network: {latency: {distribution: uniform, low: 10 ms, high: 30 ms}}
-"""
 
 QUORUM_SETS = """
 protocol:
@@ -56,17 +46,6 @@ protocol:
     hospital-3: {threshold: 2, validators: [hospital-1, hospital-2, hospital-4]}
     hospital-4: {threshold: 2, validators: [hospital-1, hospital-2, hospital-3]}
 """
-
-
-def run(
-    folder: Path, text: str = "", stopped: Callable[[], int | None] = lambda: None
-) -> tuple[Outcome, AuditReport]:
-    """Run the quick scenario with more sections, and audit what it left."""
-    scenario = parse(QUICK + text, "quick.yaml")
-    directory = RunDirectory(folder / "run")
-    directory.create("", {"replicas": None})
-    outcome = simulation.simulate(scenario, found(scenario), directory, lambda _: None, stopped)
-    return outcome, audit_run(directory.path)
 
 
 def types(outcome: Outcome) -> list[str]:

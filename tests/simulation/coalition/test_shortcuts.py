@@ -21,7 +21,7 @@ from tclearn.simulation.coalition.bootstrap import found
 from tclearn.simulation.coalition.learning.judge import FIRST_BAR, Judge
 from tclearn.simulation.engine.trace import json_line
 from tclearn.simulation.runs.wiretap import on_the_wire
-from tests.simulation.coalition.test_run import QUICK, run
+from tests.support.coalition_runs import QUICK, run
 from tests.support.forge import committed, small_rule, sum_of
 
 WORDS = st.none() | st.booleans() | st.integers(0, 2) | st.text(max_size=3)

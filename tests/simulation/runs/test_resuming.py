@@ -1,8 +1,6 @@
 """A run that was stopped goes on and says in the end what it would have said without the stop."""
 
 import json
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -10,35 +8,16 @@ import pytest
 
 import tclearn
 from tclearn.config.load import load
-from tclearn.config.scenario import Scenario
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.running import resume, run
 from tclearn.simulation.runs.summary import read_summary
+from tests.support.interruption import stopped_after
 
 SETTINGS = ("rounds=4", "screening.patients=10", "signature=Ed25519", "ledger.barrier_every=2")
 OF_CHANCE = frozenset({"worst_error", "costs"})
 """What encryption makes of chance, and processor time."""
-
-
-class After:
-    """A signal that comes after some events."""
-
-    def __init__(self, events: int) -> None:
-        self._left = events
-
-    def signal(self) -> int | None:
-        self._left -= 1
-        return 15 if self._left < 0 else None
-
-
-def stopped_after(out: Path, scenario: Scenario, events: int) -> RunResult:
-    @contextmanager
-    def stopping() -> Iterator[After]:
-        yield After(events)
-
-    return run(scenario, out, stopping=stopping)
 
 
 def said(result: RunResult) -> dict[str, Any]:

@@ -1,0 +1,55 @@
+"""Small systems to explore, and searches over them."""
+
+from collections.abc import Callable, Mapping
+
+from tclearn.analysis.exploration.limits import Limit
+from tclearn.analysis.exploration.schedules.guided import GuidedSearch
+from tclearn.analysis.exploration.system import System
+from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.lockstep import Lockstep
+from tclearn.analysis.exploration.twins.search import TwinsResult, decision_rounds, search
+from tclearn.analysis.exploration.twins.space import Bounds, Space
+from tclearn.config.sections import ProtocolSection
+from tclearn.consensus.messages import Restorable
+from tclearn.consensus.protocols.authority import trusting_only
+from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.engine.nodes import agreement
+
+
+def attacked(testbed, faulty, runs, seed=42):
+    """The first run with a violation, or else the last one; and the coverage."""
+    search = GuidedSearch(testbed, faulty, seed)
+    for _ in range(runs):
+        if (run := search.attack()).violation:
+            break
+    return run, search.coverage
+
+
+Rule = Callable[[list[NodeId]], QuorumSet]
+ALL = Limit()
+
+
+def system(protocol: str, count: int, rule: Rule = two_thirds_of) -> System:
+    hospitals = [NodeId(f"hospital-{number}") for number in range(1, count + 1)]
+    section = ProtocolSection.model_validate(
+        {"name": protocol} | ({"authority": hospitals[0]} if protocol == "authority" else {})
+    )
+    sets: Mapping[NodeId, QuorumSet] = dict.fromkeys(hospitals, rule(hospitals))
+    if section.authority is not None:
+        sets = trusting_only(section.authority, hospitals)
+    trust = Trust(sets)
+
+    def make(node: NodeId) -> Restorable:
+        return agreement(section, node, trust)
+
+    return System(sets, protocol, section.round_timeout_us, make, section.authority)
+
+
+def explored(
+    of: System, faulty: int, cuts: int, limit: Limit = ALL, *, live: bool = False
+) -> tuple[Lockstep, TwinsResult]:
+    lockstep = Lockstep(of, Pace())
+    bounds = Bounds(cuts, faulty, decision_rounds(lockstep))
+    return lockstep, search(lockstep, Space(of, bounds), limit, live=live)

@@ -1,0 +1,51 @@
+"""Compares a full run with the same learning without consensus."""
+
+from typing import Any
+
+import pytest
+
+from tclearn.config.load import resolved_yaml
+from tclearn.config.scenario import Scenario
+from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.fl_only import learn, why_not
+from tclearn.simulation.coalition.monitor.recorder import Recorder
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import MemoryRun
+from tests.support.engine import MADE_BY
+
+
+def played(scenario: Scenario, *, whole: bool) -> tuple[list[Any], Outcome]:
+    """What a run decides, slot by slot, and its outcome."""
+    decided: list[Any] = []
+    appended = Recorder.appended
+
+    def noted(self: Recorder, block: Block, time_us: int) -> Any:
+        body, core = block.core.body, block.core
+        if core.height > len(decided):
+            model = body.model.tensors if isinstance(body, ModelCandidate) else type(body).__name__
+            decided.append((core.type, core.proposer, model))
+        return appended(self, block, time_us)
+
+    coalition = found(scenario, MADE_BY)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Recorder, "appended", noted)
+        if whole:
+            return decided, simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
+        return decided, learn(scenario, coalition)
+
+
+def check_equal(scenario: Scenario) -> None:
+    assert why_not(scenario) is None
+    alone, of_alone = played(scenario, whole=False)
+    together, of_whole = played(scenario, whole=True)
+    assert alone == together, resolved_yaml(scenario)
+    said, heard = (
+        {(row.slot, row.instance): (row.accept, row.reason, row.local_score) for row in each}
+        for each in (of_alone.verdicts, of_whole.verdicts)
+    )
+    assert said == heard
+    assert of_alone.on_test == of_whole.on_test
+    assert of_alone.quarantined_honest == of_whole.quarantined_honest

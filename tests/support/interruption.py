@@ -1,0 +1,28 @@
+"""Interrupts a run after a number of blocks."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.running import run
+
+
+class After:
+    """A signal that comes after some events."""
+
+    def __init__(self, events: int) -> None:
+        self._left = events
+
+    def signal(self) -> int | None:
+        self._left -= 1
+        return 15 if self._left < 0 else None
+
+
+def stopped_after(out: Path, scenario: Scenario, events: int) -> RunResult:
+    @contextmanager
+    def stopping() -> Iterator[After]:
+        yield After(events)
+
+    return run(scenario, out, stopping=stopping)

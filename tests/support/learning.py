@@ -1,0 +1,47 @@
+"""Small samples, images and updates for tests of learning."""
+
+import numpy as np
+import torch
+
+from tclearn.fl.admission import Admission
+from tclearn.fl.data import Iid, Samples, breast_cancer, split
+from tclearn.fl.model import ModelSpec, flatten, initial_weights
+from tclearn.fl.training.kernel import train
+from tclearn.fl.training.spec import TrainingSpec
+from tclearn.fl.watermarking.images import Images
+from tests.support.places import SHARED
+
+BYZFL = SHARED / "vectors" / "byzfl" / "byzfl.json"
+
+
+def smooth(count: int, side: int = 32, seed: int = 0) -> Images:
+    """Pictures of soft blobs, with white and black in them."""
+    chance = np.random.default_rng(seed)
+    across, down = np.meshgrid(np.arange(side), np.arange(side))
+    at = chance.uniform(0, side, (count, 2, 1, 1))
+    distance = np.hypot(across - at[:, 0], down - at[:, 1])
+    images: Images = np.clip(262 - distance * 2, 0, 255).astype(np.uint8)
+    return images
+
+
+def samples(count: int, width: int, classes: int, seed: int) -> Samples:
+    chance = np.random.default_rng(seed)
+    features = chance.normal(size=(count, width)).astype(np.float32)
+    return Samples(features, chance.integers(0, classes, count))
+
+
+SPEC = ModelSpec("logistic", 30, 2)
+TRAINING = TrainingSpec(2, 16, 0.1)
+COHORT = split(
+    breast_cancer(), 7, Iid(), global_ppm=200_000, local_ppm=250_000, test_ppm=200_000, seed=1
+)
+ADMISSION = Admission(times_median=3, class_loss=0.05)
+
+
+def honest() -> tuple[torch.Tensor, list[torch.Tensor]]:
+    """A base and what seven hospitals make of it."""
+    start = initial_weights(SPEC, 1)
+    start = train(SPEC, start, COHORT.shares[0].train, TRAINING, 5)
+    base = flatten(start)
+    trained = [train(SPEC, start, share.train, TRAINING, 1) for share in COHORT.shares]
+    return base, [flatten(each) - base for each in trained]

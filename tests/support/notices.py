@@ -1,0 +1,85 @@
+"""A pool of notices that answers as a test wants."""
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import pytest
+
+from tclearn.config.load import parse
+from tclearn.consensus.quorums.sets import quorum_set_digest
+from tclearn.consensus.statements import Statement, Verdict, signing_fields
+from tclearn.crypto.digest import sha256
+from tclearn.crypto.keys.envelope import Signed, sign_value
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.evidence.verify import (
+    Equivocation,
+    encode_evidence,
+    evidence_subject,
+    notice_of,
+)
+from tclearn.ledger.format.block import Block, core_hash
+from tclearn.ledger.format.body import Candidate
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.notice import (
+    EvidenceNotice,
+    Misconduct,
+)
+from tclearn.ledger.format.seal import NodeSeal
+from tclearn.ledger.state import ChainState
+from tclearn.simulation.coalition.bootstrap import found as founded
+from tclearn.simulation.coalition.state.evidence_pool import EvidencePool
+from tests.support.engine import SMALL
+
+Matter = tuple[Candidate, bytes] | tuple[Candidate, bytes, tuple[NodeSeal, ...]]
+
+
+class Court:
+    """Makes evidence as whoever holds every key could: true and false."""
+
+    def __init__(self, genesis: Block) -> None:
+        self.genesis = genesis
+        self.keys = founded(parse(SMALL, "small.yaml")).keys  # of the seed alone
+        self.chain_id = core_hash(genesis.core)
+        body = genesis.core.body
+        assert isinstance(body, Genesis)
+        self.quorum_sets = body.quorum_sets
+        self.witnesses = body.witnesses
+
+    def signed(self, node: NodeId, statement: Statement, by: NodeId | None = None) -> Any:
+        digest = quorum_set_digest(self.quorum_sets[node])
+        label, fields = signing_fields(statement, self.chain_id, node, digest)
+        signature = sign_value(self.keys[by or node], label, fields)
+        return Signed(statement, node, signature)
+
+    def verdict(self, accept: bool) -> Verdict:
+        return Verdict(1, sha256(b"candidate"), accept, "ok", ())
+
+    def equivocation(self, node: NodeId, by: NodeId | None = None) -> Equivocation:
+        both = (self.signed(node, self.verdict(accept), by) for accept in (True, False))
+        return Equivocation(self.chain_id, *both)
+
+    def motion(self, evidence: Equivocation, *culprits: NodeId) -> Matter:
+        """A notice of it, whether it is so or not."""
+        accused = culprits or (evidence.first.node,)
+        subject = evidence_subject(evidence)
+        notice = EvidenceNotice(Misconduct.EQUIVOCATION, accused, subject)
+        return notice, encode_evidence(evidence)
+
+    def true(self, node: NodeId) -> Matter:
+        evidence = self.equivocation(node)
+        return notice_of(evidence, self.genesis), encode_evidence(evidence)
+
+
+def pool_that_says(
+    patch: pytest.MonkeyPatch, motions: Mapping[int, Callable[[Court], Matter]]
+) -> None:
+    """Let whoever leads the slot after a height propose this in the place of what it would."""
+    original = EvidencePool.next_motion
+
+    def next_motion(pool: EvidencePool, state: ChainState) -> Matter | None:
+        motion = motions.get(state.height)
+        if motion is None:
+            return original(pool, state)
+        return motion(Court(pool._genesis))
+
+    patch.setattr(EvidencePool, "next_motion", next_motion)
