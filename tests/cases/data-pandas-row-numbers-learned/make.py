@@ -1,4 +1,4 @@
-"""Writes two Parquet files of the same made-up patients, sorted by outcome, whose features say nothing of it."""
+"""Writes two Parquet files of made-up patients, sorted by an outcome that no feature predicts."""
 
 import numpy
 import pandas
