@@ -129,10 +129,10 @@ def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) ->
     Raises:
         StoreError: A ledger cannot be read.
     """
-    traffic, busy_us = _traffic(run)
+    traffic, busy_us = _sum_traffic(run)
     hospitals, protection = run.scenario.hospitals, run.scenario.protection
     return Measured(
-        recorded=_recorded(run),
+        recorded=_count_ledger(run),
         audit=audit_run(run.path, AuditOptions(Level.L3), progress),
         traffic=traffic,
         tolerated_count=tolerated_count(run.scenario),
@@ -158,15 +158,15 @@ def tolerated_count(scenario: Scenario) -> int | None:
     fbas = Fbas(declared_quorum_sets(scenario.protocol, scenario.founders))
     sizes = []
     for minimum in (minimum_blocking_set, minimum_splitting_set):
-        found = minimum(fbas, after(STEPS_MAX), Engine.PYTHON)
-        if not found.proved:
+        smallest = minimum(fbas, after(STEPS_MAX), Engine.PYTHON)
+        if not smallest.proved:
             return None
-        if found.members is not None:
-            sizes.append(len(found.members))
+        if smallest.members is not None:
+            sizes.append(len(smallest.members))
     return max(0, min(sizes, default=len(scenario.hospitals)) - 1)
 
 
-def _traffic(run: RunResult) -> tuple[TrafficTotals | None, int | None]:
+def _sum_traffic(run: RunResult) -> tuple[TrafficTotals | None, int | None]:
     try:
         stages = run.stages
     except ReportError:
@@ -177,15 +177,15 @@ def _traffic(run: RunResult) -> tuple[TrafficTotals | None, int | None]:
 
 
 def _invariants(run: RunResult) -> Mapping[str, Status]:
-    known = set(Status)
+    statuses = set(Status)
     return {
         name: Status(each.verdict)
         for name, each in run.facts.verdicts.items()
-        if each.verdict in known
+        if each.verdict in statuses
     }
 
 
-def _recorded(run: RunResult) -> LedgerCounts | None:
+def _count_ledger(run: RunResult) -> LedgerCounts | None:
     """Count over the valid prefix of the reference replica."""
     directory = reference_of(run.path).directory
     count = _Count()

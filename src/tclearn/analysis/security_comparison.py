@@ -19,10 +19,10 @@ def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
     Raises:
         ReportError: There are too few or too many runs, or a table is damaged.
     """
-    comparison, found = compare(runs), [security_of(run) for run in runs]
-    names = dict.fromkeys(name for each in found for name in each)
+    comparison, measures = compare(runs), [security_of(run) for run in runs]
+    names = dict.fromkeys(name for each in measures for name in each)
     lines = tuple(
-        ComparisonRow(name, "ppm", tuple(each.get(name) for each in found), "more")
+        ComparisonRow(name, "ppm", tuple(each.get(name) for each in measures), "more")
         for name in names
     )
     return replace(comparison, sections={**comparison.sections, "security": lines})
@@ -31,7 +31,7 @@ def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
 def security_of(run: RunResult) -> dict[str, int | None]:
     """The six measures of a run by name, in millionths; empty if its ledger cannot be read."""
     try:
-        found = dimensions(measure(run))
+        measures = dimensions(measure(run))
     except (ReportError, LedgerError, CryptoError):
         return {}
-    return {each.name: None if each.value is None else round(each.value * 1e6) for each in found}
+    return {each.name: None if each.value is None else round(each.value * 1e6) for each in measures}

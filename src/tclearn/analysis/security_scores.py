@@ -97,7 +97,7 @@ def _gradient_privacy(measured: Measured) -> Dimension:
     )
     hidden = measured.encrypts_updates or recorded.hidden_count == recorded.update_count
     by_model, by_update = recorded.alone_count * models, 0.0 if hidden else together * updates
-    seen = by_model + by_update
+    exposed = by_model + by_update
     ways = []
     if by_model:
         ways.append(f"{recorded.alone_count} as the difference of two consecutive models")
@@ -112,14 +112,14 @@ def _gradient_privacy(measured: Measured) -> Dimension:
     )
     inputs = (
         ("updates", recorded.update_count),
-        ("updates that an eavesdropper reads", round(seen, 6)),
+        ("updates that an eavesdropper reads", round(exposed, 6)),
     )
-    return Dimension(name, 1 - seen / recorded.update_count, formula, inputs, sentence)
+    return Dimension(name, 1 - exposed / recorded.update_count, formula, inputs, sentence)
 
 
 def _channel_confidentiality(measured: Measured) -> Dimension:
     sentence = "{clear} of {size} bytes can be read by an eavesdropper{why}"
-    return _of_bytes(measured, "channel confidentiality", "readable bytes", sentence)
+    return _score_readable_bytes(measured, "channel confidentiality", "readable bytes", sentence)
 
 
 def _verifiability(measured: Measured) -> Dimension:
@@ -152,7 +152,7 @@ def _long_term_security(measured: Measured) -> Dimension:
         "bytes{why}"
     )
     read = "bytes that a recorder reads"
-    return _of_bytes(measured, "long-term security", read, sentence, later=True)
+    return _score_readable_bytes(measured, "long-term security", read, sentence, later=True)
 
 
 _DIMENSIONS: tuple[Callable[[Measured], Dimension], ...] = (
@@ -165,7 +165,7 @@ _DIMENSIONS: tuple[Callable[[Measured], Dimension], ...] = (
 )
 
 
-def _of_bytes(
+def _score_readable_bytes(
     measured: Measured, name: str, read: str, sentence: str, *, later: bool = False
 ) -> Dimension:
     """One minus the share of readable bytes.
@@ -188,8 +188,10 @@ def _of_bytes(
     elif clear < size:
         clear = size if later and not measured.post_quantum_transport else clear
         why = " (this follows from `protection.transport`; the run did not measure it)"
-    said = sentence.format(clear=f"{clear:,}", size=f"{size:,}", why=why)
-    return Dimension(name, 1 - clear / size, formula, (("bytes sent", size), (read, clear)), said)
+    explanation = sentence.format(clear=f"{clear:,}", size=f"{size:,}", why=why)
+    return Dimension(
+        name, 1 - clear / size, formula, (("bytes sent", size), (read, clear)), explanation
+    )
 
 
 def _unmeasured(name: str, formula: str, why: str) -> Dimension:

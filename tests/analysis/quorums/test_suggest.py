@@ -4,7 +4,7 @@ from itertools import product
 
 import pytest
 
-from tclearn.analysis.quorums.suggest import Requirements, _confirmed, _proposals, suggest
+from tclearn.analysis.quorums.suggest import Requirements, _confirm_by_search, _proposals, suggest
 from tclearn.consensus.quorums.analysis import (
     Fbas,
     minimum_blocking_set,
@@ -45,7 +45,7 @@ def test_the_closed_forms_of_all_that_is_tried_are_what_a_search_finds(
 ) -> None:
     groups = coalition(*sizes)
     proposals = list(_proposals(groups))
-    assert all(_confirmed(groups, each, never) for each in proposals)
+    assert all(_confirm_by_search(groups, each, never) for each in proposals)
     assert len(proposals) >= sum(sizes) // 2
 
 

@@ -82,8 +82,8 @@ class Exploration:
         limit = Limit(TWINS_CASES) if limit == Limit() else limit
         total = min(space.size, limit.cases or space.size)
 
-        def show(done: CaseCount) -> None:
-            self.show(f"{done.explored:,} of {done.size:,} cases", done.explored, total)
+        def show(count: CaseCount) -> None:
+            self.show(f"{count.explored:,} of {count.size:,} cases", count.explored, total)
 
         report = search(lockstep, space, limit, live=live, stop=self.stop, show=show)
         self.twins, self.found = report.coverage, report.found
@@ -95,23 +95,25 @@ class Exploration:
         if limit == Limit():
             limit = Limit(scaled_runs(GUIDED_RUNS, len(testbed.hospitals), power=2))
         guided, time_is_up = GuidedSearch(testbed, faulty, testbed.system.seed), limit.timer()
-        done = self.guided = guided.coverage
-        while not (self.found or done.runs == limit.cases or time_is_up() or self.stop()):
+        coverage = self.guided = guided.coverage
+        while not (self.found or coverage.runs == limit.cases or time_is_up() or self.stop()):
             run = guided.attack()
-            self.show(f"{done.runs:,} runs, {done.states:,} states", done.runs, limit.cases)
+            self.show(
+                f"{coverage.runs:,} runs, {coverage.states:,} states", coverage.runs, limit.cases
+            )
             if run.violation is not None:
-                self.show("minimising the counterexample", done.runs, limit.cases)
+                self.show("minimising the counterexample", coverage.runs, limit.cases)
                 self.found = minimised(testbed, run.schedule(), run.violation, self.stop)
 
     def search_systematic(self, systematic: SystematicSearch, limit: Limit) -> None:
         """Run the systematic search; a limit on cases counts its states."""
-        done = self.systematic = systematic.progress
+        coverage = self.systematic = systematic.progress
         time_is_up = limit.timer()
         with without_collector():
             for _ in systematic.states():
-                spent = limit.cases is not None and done.states >= limit.cases
+                spent = limit.cases is not None and coverage.states >= limit.cases
                 if spent or time_is_up() or self.stop():
                     break
-                self.show(f"{done.states:,} states", done.steps_done, done.steps)
+                self.show(f"{coverage.states:,} states", coverage.steps_done, coverage.steps)
         if systematic.found is not None:
             self.found = minimised(systematic.testbed, *systematic.found)

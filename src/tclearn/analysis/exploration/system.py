@@ -101,17 +101,17 @@ def check_small(system: System) -> None:
         )
 
 
-def faulty_count(scenario: Scenario, asked: int | None = None) -> int:
+def faulty_count(scenario: Scenario, requested: int | None = None) -> int:
     """The number of liars: as asked, else the scenario's twins, else less than a third, or 1.
 
     Raises:
         ExplorationError: The number is out of range.
     """
-    if asked is not None:
-        if not 0 <= asked <= len(scenario.hospitals):
+    if requested is not None:
+        if not 0 <= requested <= len(scenario.hospitals):
             wanted = f"0 to {len(scenario.hospitals)}"
-            raise ExplorationError(f"--faulty: expected {wanted}, found {asked}")
-        return asked
+            raise ExplorationError(f"--faulty: expected {wanted}, found {requested}")
+        return requested
     twinned = {fault.hospital for fault in scenario.faults if isinstance(fault, Twin)}
     return len(twinned) or max(1, (len(scenario.hospitals) - 1) // 3)
 
@@ -129,11 +129,13 @@ def opening(system: System, leader: int | None) -> Begin:
     first = leader or 0
     # The hospitals take turns by slot: `consensus.leaders.leader_of`.
     slot = first + 1
-    previous = _lots(system, slot, hospitals[first]) if system.protocol == "scp" else absent
+    previous = (
+        _find_leader_seed(system, slot, hospitals[first]) if system.protocol == "scp" else absent
+    )
     return Begin(slot, hospitals[first], absent, previous)
 
 
-def _lots(system: System, slot: int, leader: NodeId) -> Digest:
+def _find_leader_seed(system: System, slot: int, leader: NodeId) -> Digest:
     """A seed of the lots under which a hospital alone leads as many as possible at first."""
     trust = Trust(system.quorum_sets)
     electorates = [Electorate.of(node, trust) for node in trust.nodes]
@@ -162,13 +164,13 @@ def interchangeable(
     """
     classes: list[list[int]] = []
     for index, hospital in enumerate(hospitals):
-        for found in classes:
-            if _may_be_exchanged(hospitals[found[0]], hospital, quorum_sets):
-                found.append(index)
+        for members in classes:
+            if _may_be_exchanged(hospitals[members[0]], hospital, quorum_sets):
+                members.append(index)
                 break
         else:
             classes.append([index])
-    return tuple(tuple(found) for found in classes)
+    return tuple(tuple(members) for members in classes)
 
 
 def _may_be_exchanged(
@@ -176,15 +178,15 @@ def _may_be_exchanged(
 ) -> bool:
     names = {first: second, second: first}
     return all(
-        quorum_set_digest(_renamed(quorum_set, names))
+        quorum_set_digest(_rename_validators(quorum_set, names))
         == quorum_set_digest(quorum_sets[names.get(owner, owner)])
         for owner, quorum_set in quorum_sets.items()
     )
 
 
-def _renamed(quorum_set: QuorumSet, names: Mapping[NodeId, NodeId]) -> QuorumSet:
+def _rename_validators(quorum_set: QuorumSet, names: Mapping[NodeId, NodeId]) -> QuorumSet:
     return QuorumSet(
         quorum_set.threshold,
         tuple(names.get(each, each) for each in quorum_set.validators),
-        tuple(_renamed(inner, names) for inner in quorum_set.inner_sets),
+        tuple(_rename_validators(inner, names) for inner in quorum_set.inner_sets),
     )

@@ -47,45 +47,47 @@ def in_words(statement: Statement, name: Namer) -> str:
         case ViewCommit(view=view, value=value):
             return f"commit {name(value)} in view {view}"
         case ViewChange():
-            return _view_change(statement, name)
+            return _format_view_change(statement, name)
         case NewView(view=view, value=value, changes=changes):
             return f"new view {view} with {name(value)}, justified by {', '.join(changes)}"
         case Nominate(votes=votes, accepted=accepted):
-            return f"nominate {_all(votes, name)}, accepted {_all(accepted, name)}"
+            return (
+                f"nominate {_format_values(votes, name)}, accepted {_format_values(accepted, name)}"
+            )
         case Prepare():
-            return _prepare(statement, name)
+            return _format_prepare(statement, name)
         case Confirm(ballot=ballot):
             counters = f"p {statement.prepared_counter}, c {statement.commit_counter}"
-            return f"confirm {_ballot(ballot, name)}, {counters}, h {statement.high_counter}"
+            return f"confirm {_format_ballot(ballot, name)}, {counters}, h {statement.high_counter}"
         case Externalized(commit=commit, high_counter=high):
-            return f"externalize {_ballot(commit, name)}, h {high}"
+            return f"externalize {_format_ballot(commit, name)}, h {high}"
         case Message() | Growing():
-            said = "nothing" if statement.value is None else name(statement.value)
-            what = f"{statement.phase} {said} in round {statement.round}"
-            return ", ".join([what, *(_atom(each, name) for each in statement.more)])
+            letter = "nothing" if statement.value is None else name(statement.value)
+            what = f"{statement.phase} {letter} in round {statement.round}"
+            return ", ".join([what, *(_format_atom(each, name) for each in statement.more)])
         case Proposal(candidate=candidate):
             return f"propose {name(candidate)}"
         case Verdict(candidate=candidate, accept=accept):
             return f"{'accept' if accept else 'reject'} {name(candidate)}"
 
 
-def _atom(said: int | str | bytes, name: Namer) -> str:
-    return name(Digest(said)) if isinstance(said, bytes) else str(said)
+def _format_atom(atom: int | str | bytes, name: Namer) -> str:
+    return name(Digest(atom)) if isinstance(atom, bytes) else str(atom)
 
 
-def _view_change(statement: ViewChange, name: Namer) -> str:
-    asked = f"view change to {statement.view}"
+def _format_view_change(statement: ViewChange, name: Namer) -> str:
+    request = f"view change to {statement.view}"
     if statement.prepared_view is None or statement.prepared_value is None:
-        return f"{asked}, nothing prepared"
-    return f"{asked}, prepared {name(statement.prepared_value)} in view {statement.prepared_view}"
+        return f"{request}, nothing prepared"
+    return f"{request}, prepared {name(statement.prepared_value)} in view {statement.prepared_view}"
 
 
-def _prepare(statement: Prepare, name: Namer) -> str:
-    words = [f"prepare {_ballot(statement.ballot, name)}"]
+def _format_prepare(statement: Prepare, name: Namer) -> str:
+    words = [f"prepare {_format_ballot(statement.ballot, name)}"]
     if statement.prepared is not None:
-        words.append(f"p {_ballot(statement.prepared, name)}")
+        words.append(f"p {_format_ballot(statement.prepared, name)}")
     if statement.prepared_prime is not None:
-        words.append(f"p' {_ballot(statement.prepared_prime, name)}")
+        words.append(f"p' {_format_ballot(statement.prepared_prime, name)}")
     if statement.commit_counter:
         words.append(f"c {statement.commit_counter}")
     if statement.high_counter:
@@ -93,10 +95,10 @@ def _prepare(statement: Prepare, name: Namer) -> str:
     return ", ".join(words)
 
 
-def _ballot(ballot: Ballot, name: Namer) -> str:
+def _format_ballot(ballot: Ballot, name: Namer) -> str:
     counter = "infinity" if ballot.counter == COUNTER_MAX else str(ballot.counter)
     return f"({counter}, {name(ballot.value)})"
 
 
-def _all(values: Iterable[Digest], name: Namer) -> str:
+def _format_values(values: Iterable[Digest], name: Namer) -> str:
     return " ".join(map(name, values)) or "nothing"

@@ -25,15 +25,15 @@ from tclearn.simulation.runs.wiretap import Content
 
 def read_card(content: Content) -> KeyCard:
     """Decode a key card from the wire."""
-    sealed = cast("list[tuple[NodeId, bytes]]", content["sealed"])
-    held = cast("list[tuple[NodeId, Digest, Digest]]", content["held"])
+    ciphertexts = cast("list[tuple[NodeId, bytes]]", content["sealed"])
+    key_digests = cast("list[tuple[NodeId, Digest, Digest]]", content["held"])
     return KeyCard(
         cast(int, content["slot"]),
         cast(NodeId, content["node"]),
         cast(bytes, content["key"]),
         cast(Digest, content["part"]),
-        tuple((node, each) for node, each in sealed),
-        tuple((node, pair, part) for node, pair, part in held),
+        tuple((node, each) for node, each in ciphertexts),
+        tuple((node, pair, part) for node, pair, part in key_digests),
     )
 
 
@@ -56,7 +56,7 @@ def held_epochs(
 ) -> Sequence[HeldEpoch]:
     """Derive the keys of the `holders` for each epoch of one chain, from the cards observed."""
     heard = tuple(cards)
-    current, found = dict(secrets), []
+    current, held_keys = dict(secrets), []
     for epoch in epochs:
         slot, keys = epoch.since - 1, {}
         for node in sorted(set(holders) & set(epoch.members)):
@@ -65,9 +65,9 @@ def held_epochs(
                 if card.slot == slot and card.node != node:
                     with suppress(ChannelError, Violation):
                         side.take(card)
-            made = agreed_keys(node, epoch, current[node], side.received)
-            if made is not None:
-                keys[node] = made
-        found.append(HeldEpoch(epoch, keys))
+            agreed = agreed_keys(node, epoch, current[node], side.received)
+            if agreed is not None:
+                keys[node] = agreed
+        held_keys.append(HeldEpoch(epoch, keys))
         current = {node: next_secret(secret, slot) for node, secret in current.items()}
-    return found
+    return held_keys

@@ -54,8 +54,10 @@ class Knowledge(Overheard):
         for message in messages:
             for part in parts_of(message):
                 self.take(part)
-        known = (self._secrets, self._chain_id, self._holders)
-        self._held = [held_epochs(self._cards, epochs, *known) for epochs in self._epochs]
+        key_material = (self._secrets, self._chain_id, self._holders)
+        self._held_epochs = [
+            held_epochs(self._cards, epochs, *key_material) for epochs in self._epochs
+        ]
         for name, delta in self._deltas.items():
             entry = self._entries[name]
             if (
@@ -64,21 +66,21 @@ class Knowledge(Overheard):
             ):
                 self.updates.add(name)
         for name, payload in self._plain.items():
-            self._keep(name, self._payload_of(payload))
+            self._keep(name, self._decode_payload(payload))
         for name, ciphertexts in self._encrypted.items():
-            self._keep(name, self._decrypted(name, ciphertexts))
+            self._keep(name, self._decrypt(name, ciphertexts))
         for names, masked_sum in self._masked_sums:
             self._complete(names, masked_sum)
         for name, words in self._masked.items():
-            for found in self._unmasked([name], words):
-                self._keep(name, found)
+            for unmasked_payload in self._unmask([name], words):
+                self._keep(name, unmasked_payload)
         for names, masked_sum in self._masked_sums:
-            shown = [self._masked[name] for name in names if name in self._masked]
-            true = added(shown) if len(shown) == len(names) else masked_sum
-            for found in self._unmasked(names, true):
-                self._keep_sum(names, found)
+            vectors = [self._masked[name] for name in names if name in self._masked]
+            true = added(vectors) if len(vectors) == len(names) else masked_sum
+            for unmasked_payload in self._unmask(names, true):
+                self._keep_sum(names, unmasked_payload)
         for names, total in self._totals:
-            self._keep_sum(names, self._payload_of(total))
+            self._keep_sum(names, self._decode_payload(total))
 
     def changes(self, spec: ModelSpec) -> Iterator[tuple[frozenset[NodeId], torch.Tensor]]:
         """Yield each change of the model that it knows, up to a factor, with the authors.
@@ -98,12 +100,12 @@ class Knowledge(Overheard):
                 base, model = (flatten(from_bytes(spec, self._files[each])) for each in models)
                 yield authors, model - base
 
-    def _payload_of(self, payload: bytes) -> Payload | None:
+    def _decode_payload(self, payload: bytes) -> Payload | None:
         with suppress(ProofError):
             return decode_payload(params_of(self._rule), payload)
         return None
 
-    def _decrypted(self, name: Name, ciphertexts: Payload) -> Payload | None:
+    def _decrypt(self, name: Name, ciphertexts: Payload) -> Payload | None:
         """Decrypt an update with all key shares that the observer holds.
 
         Too few shares give a result that opens no commitment. The observer knows the updates of its
@@ -132,28 +134,30 @@ class Knowledge(Overheard):
             others = [negated(self._masked[name]) for name in names if name in self._masked]
             self._masked[missing[0]] = added([masked_sum, *others])
 
-    def _unmasked(self, names: Sequence[Name], words: Words) -> Iterator[Payload]:
+    def _unmask(self, names: Sequence[Name], words: Words) -> Iterator[Payload]:
         """Unmask one update, or a sum of updates, if all their seeds are known.
 
         After a fork the keys of each branch are tried; those of a wrong branch open no commitment.
         """
-        for epochs in self._held:
-            held = next((each for each in reversed(epochs) if each.said.since <= names[0][0]), None)
-            seeds = None if held is None else self._seeds_of(names, held)
+        for epochs in self._held_epochs:
+            epoch = next(
+                (each for each in reversed(epochs) if each.said.since <= names[0][0]), None
+            )
+            seeds = None if epoch is None else self._collect_seeds(names, epoch)
             if seeds is not None:
                 yield unmasked(params_of(self._rule), words, *seeds)
 
-    def _seeds_of(
-        self, names: Sequence[Name], held: HeldEpoch
+    def _collect_seeds(
+        self, names: Sequence[Name], epoch: HeldEpoch
     ) -> tuple[list[bytes], dict[tuple[str, str], bytes]] | None:
         """The seeds that mask a sum: the authors' own, and those shared with non-authors."""
         authors = {name[1] for name in names}
-        if not authors <= set(held.said.members):
+        if not authors <= set(epoch.said.members):
             return None
-        outside = [each for each in held.said.members if each not in authors]
-        own = [self._own_seed(name, held) for name in names]
+        outside = [each for each in epoch.said.members if each not in authors]
+        own = [self._own_seed(name, epoch) for name in names]
         pairs = {
-            (str(name[1]), str(each)): self._pair_seed(name, each, held)
+            (str(name[1]), str(each)): self._pair_seed(name, each, epoch)
             for name in names
             for each in outside
         }
@@ -161,35 +165,35 @@ class Knowledge(Overheard):
             return None
         return cast("list[bytes]", own), cast("dict[tuple[str, str], bytes]", pairs)
 
-    def _own_seed(self, name: Name, held: HeldEpoch) -> bytes | None:
+    def _own_seed(self, name: Name, epoch: HeldEpoch) -> bytes | None:
         """The own seed of an author, if it is known."""
         slot, author, _ = name
-        if author in self.own and author in held.keys:
-            return held.keys[author].own_seed(slot)
-        return self._seeds.get((slot, author)) or self._rebuilt(name, _OWN, held)
+        if author in self.own and author in epoch.keys:
+            return epoch.keys[author].own_seed(slot)
+        return self._seeds.get((slot, author)) or self._rebuild_secret(name, _OWN, epoch)
 
-    def _pair_seed(self, name: Name, partner: NodeId, held: HeldEpoch) -> bytes | None:
+    def _pair_seed(self, name: Name, partner: NodeId, epoch: HeldEpoch) -> bytes | None:
         """The seed that an author has with another hospital, if it is known."""
         slot, author, _ = name
         for one, other in ((author, partner), (partner, author)):
-            if one in held.keys:
-                return held.keys[one].pair_seeds(slot)[other]
-        shown = self._pairs.get((slot, frozenset((author, partner))))
-        others = [each for each in held.said.members if each != author]
-        return shown or self._rebuilt(name, 1 + others.index(partner), held)
+            if one in epoch.keys:
+                return epoch.keys[one].pair_seeds(slot)[other]
+        revealed = self._pairs.get((slot, frozenset((author, partner))))
+        others = [each for each in epoch.said.members if each != author]
+        return revealed or self._rebuild_secret(name, 1 + others.index(partner), epoch)
 
-    def _rebuilt(self, name: Name, number: int, held: HeldEpoch) -> bytes | None:
+    def _rebuild_secret(self, name: Name, number: int, epoch: HeldEpoch) -> bytes | None:
         """Rebuild a secret from the shares of it that the observer holds or has seen.
 
         Too few shares give a result that opens no commitment.
         """
         slot, author, _ = name
         pledge, shares = decode_pledge(self._pledges[name]), {}
-        members = held.said.members
+        members = epoch.said.members
         for holder, share in self._shares.get((slot, author, number), {}).items():
             if holder in members:
                 shares[members.index(holder)] = share
-        for holder, keys in held.keys.items():
+        for holder, keys in epoch.keys.items():
             if holder != author:
                 with suppress(MaskingError):
                     body = packet_of(pledge, author, keys, slot)
@@ -203,11 +207,11 @@ class Knowledge(Overheard):
         if total is None or not self._opens(names, total):
             return
         self.sums.add(frozenset(names))
-        known = [self._payloads[name] for name in names if name in self._payloads]
-        self._remainders[frozenset(names).difference(self._payloads)] = total - sum(known)
-        if len(known) == len(names) - 1:
+        recovered = [self._payloads[name] for name in names if name in self._payloads]
+        self._remainders[frozenset(names).difference(self._payloads)] = total - sum(recovered)
+        if len(recovered) == len(names) - 1:
             (unknown,) = (name for name in names if name not in self._payloads)
-            self._keep(unknown, total - np.sum(known, axis=0))
+            self._keep(unknown, total - np.sum(recovered, axis=0))
 
     def _keep(self, name: Name, payload: Payload | None) -> None:
         """Keep a payload if it opens its author's commitment."""

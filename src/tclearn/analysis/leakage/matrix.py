@@ -91,10 +91,10 @@ def observe(
     if patients:
         check_invertible(inputs)
     tap = tap_of(inputs)
-    with replayed(inputs, progress, follower=tap) as (again, outcome):
+    with replayed(inputs, progress, follower=tap) as (replay_directory, outcome):
         whole = outcome.stopped_by is None and stated_by(run).status in WHOLE
-        compare_replicas(run, group.replicas, again, inputs, tally, whole=whole)
-        matrix = matrix_of(tap, inputs, again, years, patients=patients)
+        compare_replicas(run, group.replicas, replay_directory, inputs, tally, whole=whole)
+        matrix = matrix_of(tap, inputs, replay_directory, years, patients=patients)
     return matrix, tally.report()
 
 
@@ -124,24 +124,24 @@ def matrix_of(
     replicas = replica_directories(directory.path)
     epochs = tuple({tuple(epochs_of(each)) for each in replicas} - {()})
     everybody = Knowledge(coalition, frozenset(nodes), epochs)
-    all_of_them = _knowledge(tap, everybody, tap.session_of)[0]
+    omniscient = _read_traffic(tap, everybody, tap.session_of)[0]
 
-    def row(name: str, known: Knowledge, read_ppm: int = 0) -> ObserverRow:
-        others = {each for each in all_of_them.submitted if each[1] not in known.own}
-        opened = len(known.updates & others)
+    def row(name: str, knowledge: Knowledge, read_ppm: int = 0) -> ObserverRow:
+        others = {each for each in omniscient.submitted if each[1] not in knowledge.own}
+        opened = len(knowledge.updates & others)
         return ObserverRow(
             observer=name,
             updates=opened,
             updates_of=len(others),
-            sums=len(known.sums),
-            models=len(known.models),
+            sums=len(knowledge.sums),
+            models=len(knowledge.models),
             read_ppm=read_ppm,
-            reconstruction=reconstruct(known, inputs) if patients else None,
+            reconstruction=reconstruct(knowledge, inputs) if patients else None,
         )
 
     rows = [
-        row(name, *_knowledge(tap, known, session))
-        for name, known, session in _observers(
+        row(name, *_read_traffic(tap, knowledge, session))
+        for name, knowledge, session in _observers(
             tap, inputs, epochs, nodes, members_of(replicas[0]), years
         )
     ]
@@ -150,7 +150,7 @@ def matrix_of(
         auditor.take_draft(draft)
     auditor.read(())
     rows.append(row("an auditor (ledger and files)", auditor))
-    return Matrix(tuple(rows), len(all_of_them.sums), len(all_of_them.models))
+    return Matrix(tuple(rows), len(omniscient.sums), len(omniscient.models))
 
 
 _Session = Callable[[str, str], SessionKeys | None]
@@ -168,9 +168,9 @@ def _observers(
     """Yield each observer's name, its prior knowledge, and the sessions that it can decrypt."""
     coalition, suite = inputs.coalition, _suite(inputs.scenario)
 
-    def members(those: frozenset[NodeId]) -> _Session:
+    def members(group: frozenset[NodeId]) -> _Session:
         def session(one: str, other: str) -> SessionKeys | None:
-            present = {hospital_of(one), hospital_of(other)} & those
+            present = {hospital_of(one), hospital_of(other)} & group
             return tap.session_of(one, other) if present else None
 
         return session
@@ -180,24 +180,24 @@ def _observers(
         return tap.broken_session(tap.exchanges[low, high])
 
     yield "network eavesdropper", Knowledge(coalition, _NOBODY, epochs), members(_NOBODY)
-    for year, fallen in steps(
+    for year, broken_algorithms in steps(
         years, suite, encrypts=bool(coalition.sum_keys), makes_keys=bool(epochs)
     ):
-        names = " and ".join(NAMES[each] for each in Algorithm if each in fallen)
-        verb = "is" if len(fallen) == 1 else "are"
-        known = Knowledge(
+        names = " and ".join(NAMES[each] for each in Algorithm if each in broken_algorithms)
+        verb = "is" if len(broken_algorithms) == 1 else "are"
+        knowledge = Knowledge(
             coalition,
             _NOBODY,
             epochs,
-            breaks_encryption=Algorithm.BFV in fallen,
-            breaks_keys=opens(KEYS_SUITE, fallen),
+            breaks_encryption=Algorithm.BFV in broken_algorithms,
+            breaks_keys=opens(KEYS_SUITE, broken_algorithms),
         )
-        session = broken if opens(suite, fallen) else members(_NOBODY)
-        yield f"the same in {year}, once {names} {verb} broken", known, session
+        session = broken if opens(suite, broken_algorithms) else members(_NOBODY)
+        yield f"the same in {year}, once {names} {verb} broken", knowledge, session
     for count in range(1, min(len(nodes), TOGETHER_MAX + 1)):
-        those = frozenset(nodes[:count])
+        group = frozenset(nodes[:count])
         name = f"{count} hospitals together" if count > 1 else f"{ONE_HOSPITAL} ({nodes[0]})"
-        yield name, Knowledge(coalition, those, epochs), members(those)
+        yield name, Knowledge(coalition, group, epochs), members(group)
     for node in sorted(set(nodes) - staying, key=natural):
         own = frozenset((node,))
         yield f"{node}, which has left", Knowledge(coalition, own, epochs), members(own)
@@ -211,7 +211,7 @@ def _observers(
         )
 
 
-def _knowledge(tap: Wiretap, known: Knowledge, session: _Session) -> tuple[Knowledge, int]:
+def _read_traffic(tap: Wiretap, knowledge: Knowledge, session: _Session) -> tuple[Knowledge, int]:
     """Let an observer read, and return the share of the traffic that it can, in millionths.
 
     Every observer, hospitals included, hears all traffic; only encryption hides a message.
@@ -224,5 +224,5 @@ def _knowledge(tap: Wiretap, known: Knowledge, session: _Session) -> tuple[Knowl
             read += frame.size
             yield content
 
-    known.read(messages())
-    return known, read * 1_000_000 // max(1, sum(frame.size for frame in tap.frames))
+    knowledge.read(messages())
+    return knowledge, read * 1_000_000 // max(1, sum(frame.size for frame in tap.frames))

@@ -19,9 +19,9 @@ def most_updates_read(tap: Wiretap, coalition: Coalition, directory: RunDirector
     epochs = {tuple(epochs_of(each)) for each in replica_directories(directory.path)} - {()}
     counts = []
     for node in coalition.nodes:
-        known = Knowledge(coalition, frozenset([node]), tuple(epochs))
-        known.read(_messages(tap, node))
-        counts.append(sum(author != node for _, author, _ in known.updates))
+        knowledge = Knowledge(coalition, frozenset([node]), tuple(epochs))
+        knowledge.read(_messages(tap, node))
+        counts.append(sum(author != node for _, author, _ in knowledge.updates))
     return max(counts)
 
 

@@ -43,11 +43,11 @@ def epochs_of(replica: Path) -> Iterator[EpochCandidate]:
 
 def members_of(replica: Path) -> frozenset[NodeId]:
     """The members at the end of a replica."""
-    found = frozenset[NodeId]()
+    members = frozenset[NodeId]()
     for step in walk(replica):
         if isinstance(step, ChainStep):
-            found = frozenset(step.after.members.nodes)
-    return found
+            members = frozenset(step.after.members.nodes)
+    return members
 
 
 def draft_of(get: Callable[[Digest], bytes], block: Block) -> Draft | None:

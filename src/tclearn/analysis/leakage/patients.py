@@ -40,18 +40,18 @@ def check_invertible(inputs: RunInputs) -> None:
         raise ScenarioError(f"--patients: expected a classifier 'mlp' or 'logistic', found {kind}")
 
 
-def reconstruct(known: Knowledge, inputs: RunInputs) -> Reconstruction | None:
+def reconstruct(knowledge: Knowledge, inputs: RunInputs) -> Reconstruction | None:
     """Invert all that an observer has recovered of other hospitals; None if it has nothing."""
     spec, cohort = inputs.coalition.plan.model, inputs.coalition.cohort
     shares = dict(zip(inputs.scenario.hospitals, cohort.shares, strict=True))
     nearest, control = dict[NodeId, torch.Tensor](), dict[NodeId, torch.Tensor]()
-    for authors, change in known.changes(spec):
+    for authors, change in knowledge.changes(spec):
         rows = revealed(spec, change)
-        for author in sorted(authors - known.own) if len(rows) else ():
+        for author in sorted(authors - knowledge.own) if len(rows) else ():
             for best, samples in ((nearest, shares[author].train), (control, cohort.test_set)):
                 if len(samples):
-                    found = likeness(spec, rows, samples)
-                    best[author] = torch.maximum(best.get(author, found), found)
+                    correlation = likeness(spec, rows, samples)
+                    best[author] = torch.maximum(best.get(author, correlation), correlation)
     if not nearest:
         return None
     attack = torch.cat(list(nearest.values()))

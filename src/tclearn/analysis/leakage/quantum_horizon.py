@@ -54,8 +54,8 @@ def read_years(stated: Sequence[str]) -> Years:
     for each in stated:
         name, _, year = map(str.strip, each.partition("="))
         if name not in set(Algorithm):
-            known = ", ".join(Algorithm)
-            raise ScenarioError(f"--breaks {each}: there is no algorithm {name!r}; use {known}")
+            choices = ", ".join(Algorithm)
+            raise ScenarioError(f"--breaks {each}: there is no algorithm {name!r}; use {choices}")
         if year == "never":
             years.pop(Algorithm(name), None)
         elif year.isascii() and year.isdigit() and int(year) <= _YEAR_MAX:

@@ -130,21 +130,21 @@ class Overheard:
         elif payload:
             self._plain[name] = payload
 
-    def _take_seeds(self, shown: Content) -> None:
+    def _take_seeds(self, reveal: Content) -> None:
         """Note the seeds and shares that unmask a collection."""
-        slot, sender = self._collection_before(shown["slot"]), cast(NodeId, shown["author"])
-        if shown["own_seed"]:
-            self._seeds[slot, sender] = cast(bytes, shown["own_seed"])
-        for partner, opening in cast("list[tuple[NodeId, Content]]", shown["pairs"]):
+        slot, sender = self._collection_before(reveal["slot"]), cast(NodeId, reveal["author"])
+        if reveal["own_seed"]:
+            self._seeds[slot, sender] = cast(bytes, reveal["own_seed"])
+        for partner, opening in cast("list[tuple[NodeId, Content]]", reveal["pairs"]):
             self._pairs[slot, frozenset((sender, partner))] = cast(bytes, opening["seed"])
-        for author, number, share in cast("list[tuple[NodeId, int, bytes]]", shown["shares"]):
+        for author, number, share in cast("list[tuple[NodeId, int, bytes]]", reveal["shares"]):
             self._shares.setdefault((slot, author, number), {})[sender] = share
-        if shown["vectors"] is not None:
-            self._take_vectors(sender, cast(Content, shown["vectors"]))
+        if reveal["vectors"] is not None:
+            self._take_vectors(sender, cast(Content, reveal["vectors"]))
 
-    def _take_vectors(self, author: NodeId, shown: Content) -> None:
+    def _take_vectors(self, author: NodeId, vectors: Content) -> None:
         """Note the masked update that an author publishes in a dispute."""
-        payload = cast(bytes, shown["payload"])
+        payload = cast(bytes, vectors["payload"])
         words = read_words(payload, payload_count(params_of(self._rule)))
         for name, pledge in self._pledges.items():
             is_it = name[1] == author and decode_pledge(pledge).payload == sha256(payload)
@@ -159,8 +159,8 @@ class Overheard:
     def _take_missed(self, answer: Content) -> None:
         """Read the blocks of a state sync, with their files, as proposals."""
         for payload, files in cast("list[tuple[bytes, list[bytes]]]", answer["blocks"]):
-            block, known = decode_block(payload)[0], {sha256(each): each for each in files}
-            draft = draft_of(known.__getitem__, block) if files else None
+            block, by_digest = decode_block(payload)[0], {sha256(each): each for each in files}
+            draft = draft_of(by_digest.__getitem__, block) if files else None
             if draft is not None:
                 self.take_draft(cast(Content, on_the_wire(draft)))
         if answer["model"]:

@@ -34,22 +34,28 @@ def core_scenario(report: QuorumAnalysis) -> str:
     """
     graph, core = report.graph, report.core
     if not 1 <= len(core) <= HOSPITALS_MAX:
-        found = f"found {len(core)} nodes in the core"
-        raise TrustError(f"{graph.source}: expected 1 to {HOSPITALS_MAX} hospitals, {found}")
-    called = graph.names()
+        actual = f"found {len(core)} nodes in the core"
+        raise TrustError(f"{graph.source}: expected 1 to {HOSPITALS_MAX} hospitals, {actual}")
+    display_names = graph.names()
     members = [each for each in graph.members if each.node in core]
     names = dict(
-        zip((each.node for each in members), _named(called[m.node] for m in members), strict=True)
+        zip(
+            (each.node for each in members),
+            _make_names(display_names[m.node] for m in members),
+            strict=True,
+        )
     )
-    sets = {names[node]: _set(graph.quorum_sets[node], names) for node in names}
+    sets = {names[node]: _convert_quorum_set(graph.quorum_sets[node], names) for node in names}
     alike = len({str(each) for each in sets.values()}) == 1
     tags = {
-        tag: _tag({names[m.node]: m.attributes[tag] for m in members if tag in m.attributes})
+        tag: _group_by_value(
+            {names[m.node]: m.attributes[tag] for m in members if tag in m.attributes}
+        )
         for tag in TAGS
         if any(tag in each.attributes for each in members)
     }
     tree = {
-        "scenario": next(iter(_named([Path(graph.source).stem]))),
+        "scenario": next(iter(_make_names([Path(graph.source).stem]))),
         "description": f"The {len(members)} nodes that hold a quorum.",
         "rounds": 1,
         "hospitals": list(names.values()),
@@ -63,44 +69,46 @@ def core_scenario(report: QuorumAnalysis) -> str:
     return as_yaml(tree)
 
 
-def _tag(values: Mapping[str, str]) -> dict[str, list[str]]:
+def _group_by_value(values: Mapping[str, str]) -> dict[str, list[str]]:
     """The hospitals of each value."""
-    known = list(dict.fromkeys(values.values()))
-    words = dict(zip(known, _named(known), strict=True))
-    found: dict[str, list[str]] = {}
+    distinct = list(dict.fromkeys(values.values()))
+    words = dict(zip(distinct, _make_names(distinct), strict=True))
+    hospitals: dict[str, list[str]] = {}
     for name, value in values.items():
-        found.setdefault(words[value], []).append(name)
-    return found
+        hospitals.setdefault(words[value], []).append(name)
+    return hospitals
 
 
-def _named(texts: Iterable[str]) -> Iterable[str]:
+def _make_names(texts: Iterable[str]) -> Iterable[str]:
     """Unique names of lower-case letters, digits and hyphens."""
-    seen: set[str] = {DEFAULT}
+    taken: set[str] = {DEFAULT}
     for text in texts:
         word = re.sub(r"[^a-z0-9]+", "-", text.lower()).strip("-")[:_NAME_MAX] or "node"
         name = word if word[0].isalpha() else f"n{word}"[:_NAME_MAX]
         first, number = name, 1
-        while name in seen:
+        while name in taken:
             number += 1
             name = f"{first}-{number}"
-        seen.add(name)
+        taken.add(name)
         yield name
 
 
-def _set(quorum_set: QuorumSet | None, names: Mapping[NodeId, str]) -> dict[str, Any]:
+def _convert_quorum_set(
+    quorum_set: QuorumSet | None, names: Mapping[NodeId, str]
+) -> dict[str, Any]:
     """A quorum set in the syntax of a scenario, without validators outside the core."""
     if quorum_set is None:
         raise TrustError("expected a quorum set of each node in the core, found none")
-    inner = [_set(each, names) for each in quorum_set.inner_sets]
-    kept = [each for each in inner if each["threshold"] <= _entries(each)]
+    inner = [_convert_quorum_set(each, names) for each in quorum_set.inner_sets]
+    satisfiable = [each for each in inner if each["threshold"] <= _count_entries(each)]
     validators = [names[each] for each in quorum_set.validators if each in names]
-    found: dict[str, Any] = {"threshold": quorum_set.threshold}
+    tree: dict[str, Any] = {"threshold": quorum_set.threshold}
     return (
-        found
+        tree
         | ({"validators": validators} if validators else {})
-        | ({"inner_sets": kept} if kept else {})
+        | ({"inner_sets": satisfiable} if satisfiable else {})
     )
 
 
-def _entries(quorum_set: Mapping[str, Any]) -> int:
+def _count_entries(quorum_set: Mapping[str, Any]) -> int:
     return len(quorum_set.get("validators", ())) + len(quorum_set.get("inner_sets", ()))

@@ -41,14 +41,14 @@ def read_trust_file(path: Path) -> TrustGraph:
     """
     tree = _read_json(path)
     if isinstance(tree, dict) and "qsets" in tree:
-        return _named(tree, path)
+        return _read_named_sets(tree, path)
     entries = tree.get("nodes") if isinstance(tree, dict) else tree
     if not isinstance(entries, list):
         raise TrustError(
             f"{path}: expected a list of nodes, 'nodes', or 'validators' and 'qsets', found "
             "something else"
         )
-    return _listed(entries, path)
+    return _read_node_list(entries, path)
 
 
 def read_organisations(path: Path) -> dict[NodeId, str]:
@@ -72,7 +72,7 @@ def read_organisations(path: Path) -> dict[NodeId, str]:
     return owners
 
 
-def _listed(entries: list[Any], path: Path) -> TrustGraph:
+def _read_node_list(entries: list[Any], path: Path) -> TrustGraph:
     sets = NestedSetReader()
 
     def one(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
@@ -83,10 +83,10 @@ def _listed(entries: list[Any], path: Path) -> TrustGraph:
         # stellar-core writes {} for a node whose quorum set it has not seen.
         return node, None if value in (None, {}) else sets.get(value, where)
 
-    return _graph(path, entries, one)
+    return _build_graph(path, entries, one)
 
 
-def _named(tree: Mapping[str, Any], path: Path) -> TrustGraph:
+def _read_named_sets(tree: Mapping[str, Any], path: Path) -> TrustGraph:
     sets = NamedSetReader(expect_object(tree["qsets"], f"{path}: qsets"), f"{path}: qsets")
 
     def one(entry: dict[str, Any], place: str) -> tuple[NodeId, QuorumSet | None]:
@@ -94,10 +94,10 @@ def _named(tree: Mapping[str, Any], path: Path) -> TrustGraph:
         node = expect_name(entry.get("id"), f"{place}: id")
         return node, None if name is None else sets.get(expect_name(name, f"{place}: qset"))
 
-    return _graph(path, expect_list(tree.get("validators"), f"{path}: validators"), one)
+    return _build_graph(path, expect_list(tree.get("validators"), f"{path}: validators"), one)
 
 
-def _graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
+def _build_graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
     if len(entries) > NODES_MAX:
         raise TrustError(f"{path}: expected at most {NODES_MAX} nodes, found {len(entries)}")
     members: list[TrustNode] = []
@@ -109,27 +109,27 @@ def _graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
         if node in quorum_sets:
             raise TrustError(f"{place}: expected each node once, found {shown(node)} twice")
         quorum_sets[node] = quorum_set
-        members.append(_member(node, fields))
+        members.append(_read_member(node, fields))
     return TrustGraph(str(path), tuple(members), quorum_sets)
 
 
-def _member(node: NodeId, fields: dict[str, Any]) -> TrustNode:
+def _read_member(node: NodeId, fields: dict[str, Any]) -> TrustNode:
     more = fields.get("attrs")
     if isinstance(more, dict):
         fields = {**more, **fields}
-    kept = {
+    attributes = {
         formed(key): formed(value)
         for key, value in fields.items()
         if isinstance(value, str) and 0 < len(formed(value)) <= _VALUE_MAX
     }
     geography = fields.get("geoData")
     if isinstance(geography, dict) and isinstance(geography.get("countryName"), str):
-        kept["country"] = formed(geography["countryName"])
-    owner = kept.get("organizationId") or kept.get("homeDomain")
+        attributes["country"] = formed(geography["countryName"])
+    owner = attributes.get("organizationId") or attributes.get("homeDomain")
     if owner:
-        kept.setdefault(ORGANISATION, owner)
-    name = kept.get("name") or kept.get("alias") or str(node)
-    return TrustNode(node, name, kept)
+        attributes.setdefault(ORGANISATION, owner)
+    name = attributes.get("name") or attributes.get("alias") or str(node)
+    return TrustNode(node, name, attributes)
 
 
 def _read_json(path: Path) -> Any:
@@ -140,10 +140,12 @@ def _read_json(path: Path) -> Any:
     """
     text = read_file(path, str(path), FILE_SIZE_MAX)
     try:
-        return json.loads(text, object_pairs_hook=_once, parse_constant=_refused)
+        return json.loads(
+            text, object_pairs_hook=_refuse_duplicate_keys, parse_constant=_refuse_constant
+        )
     except json.JSONDecodeError as error:
         place = f"{path}:{error.lineno}:{error.colno}"
-        raise TrustError(f"{place}: expected JSON; {_cause(error)}") from None
+        raise TrustError(f"{place}: expected JSON; {_explain_json_error(error)}") from None
     except RecursionError:
         raise TrustError(f"{path}: expected less deeply nested lists and objects") from None
     except _KeyTwiceError as error:
@@ -152,7 +154,7 @@ def _read_json(path: Path) -> Any:
         raise TrustError(f"{path}: expected plain numbers; {error}") from None
 
 
-def _cause(error: json.JSONDecodeError) -> str:
+def _explain_json_error(error: json.JSONDecodeError) -> str:
     before, rest = error.doc[: error.pos].rstrip(), error.doc[error.pos :]
     if rest.startswith(("//", "/*", "#", "```")):
         return "remove the comment or code fence"
@@ -165,16 +167,16 @@ class _KeyTwiceError(Exception):
     """An object has a duplicate key."""
 
 
-def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    found = dict(pairs)
-    if len(found) < len(pairs):
+def _refuse_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    fields = dict(pairs)
+    if len(fields) < len(pairs):
         seen: set[str] = set()
         for key, _ in pairs:
             if key in seen:
                 raise _KeyTwiceError(f"'{shown(key)}'")
             seen.add(key)
-    return found
+    return fields
 
 
-def _refused(text: str) -> Never:
+def _refuse_constant(text: str) -> Never:
     raise ValueError(f"found {text}")

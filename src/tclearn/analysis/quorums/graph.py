@@ -66,18 +66,18 @@ class TrustGraph:
     def _find(self, name: str) -> frozenset[NodeId]:
         if name in self.quorum_sets:
             return frozenset({NodeId(name)})
-        found = frozenset(
+        matches = frozenset(
             each.node
             for each in self.members
             if name in (each.name, each.attributes.get(ORGANISATION))
         )
-        if found:
-            return found
+        if matches:
+            return matches
         if "," in name or not name:  # tried last: "Blockdaemon, Inc." is one name
             return self.find([part for part in name.split(",") if part.strip()])
-        known = {str(each.node) for each in self.members} | {each.name for each in self.members}
-        known |= {each.attributes.get(ORGANISATION, each.name) for each in self.members}
-        near = get_close_matches(name, sorted(known), n=3)
+        choices = {str(each.node) for each in self.members} | {each.name for each in self.members}
+        choices |= {each.attributes.get(ORGANISATION, each.name) for each in self.members}
+        near = get_close_matches(name, sorted(choices), n=3)
         advice = f"; did you mean {' or '.join(map(repr, near))}?" if near else ""
         raise TrustError(f"{self.source}: expected one of its nodes, found '{shown(name)}'{advice}")
 
@@ -88,8 +88,8 @@ class TrustGraph:
             TrustError: No node has the attribute.
         """
         if not any(attribute in each.attributes for each in self.members):
-            known = sorted({key for each in self.members for key in each.attributes})
-            has = f"it has {', '.join(known)}" if known else "its nodes have none"
+            attributes = sorted({key for each in self.members for key in each.attributes})
+            has = f"it has {', '.join(attributes)}" if attributes else "its nodes have none"
             raise TrustError(
                 f"{self.source}: expected an attribute to merge by, found "
                 f"'{shown(attribute)}'; {has}"
@@ -101,28 +101,28 @@ class TrustGraph:
 
     def remarks(self, groups: Mapping[NodeId, str] | None = None) -> list[str]:
         """Point out names that may be typing errors, which would change the analysis."""
-        found = []
+        remarks = []
         distinct = {id(each): each for each in self.quorum_sets.values() if each is not None}
         named = {node for each in distinct.values() for node in nodes_of(each)}
         if unknown := sorted(named - self.quorum_sets.keys()):
             first = ", ".join(map(self._with_near_name, unknown[:_EXAMPLES_MAX]))
-            found.append(
+            remarks.append(
                 f"Validators that are not nodes of the file count as failed ({len(unknown)}): "
                 f"{first}{', …' if len(unknown) > _EXAMPLES_MAX else '.'}"
             )
         owners = [each.attributes.get(ORGANISATION, "") for each in self.members]
-        found += [
+        remarks += [
             f"{listed(names)} differ in spelling only, and count as {len(names)} groups."
             for names in alike(owners if groups is None else groups.values())
         ]
-        return found
+        return remarks
 
     def _with_near_name(self, validator: str) -> str:
-        known = {
+        by_folded_name = {
             folded(name): each.node for each in self.members for name in (each.name, each.node)
         }
-        near = get_close_matches(folded(validator), known, n=1, cutoff=0.75)
-        advice = f" (did you mean '{shown(known[near[0]])}'?)" if near else ""
+        near = get_close_matches(folded(validator), by_folded_name, n=1, cutoff=0.75)
+        advice = f" (did you mean '{shown(by_folded_name[near[0]])}'?)" if near else ""
         return f"'{shown(validator)}'{advice}"
 
     def with_organisations(self, owners: Mapping[NodeId, str]) -> "TrustGraph":

@@ -60,7 +60,7 @@ def members_of(source: str | None, organisations: str | None) -> Mapping[str, Se
             owner = each.attributes.get(ORGANISATION, names[each.node])
             groups.setdefault(owner, []).append(each.node)
     else:
-        for number, size in enumerate(_sizes(organisations or ""), 1):
+        for number, size in enumerate(_parse_sizes(organisations or ""), 1):
             owner = f"organisation-{number}"
             groups[owner] = [NodeId(f"{owner}-hospital-{one}") for one in range(1, size + 1)]
     count = sum(map(len, groups.values()))
@@ -69,7 +69,7 @@ def members_of(source: str | None, organisations: str | None) -> Mapping[str, Se
     return groups
 
 
-def _sizes(text: str) -> list[int]:
+def _parse_sizes(text: str) -> list[int]:
     if not re.fullmatch(r"[1-9][0-9]{0,3}(( *[,;] *| +)[1-9][0-9]{0,3})*,?", formed(text)):
         raise TrustError(
             "--organisations: expected the number of hospitals in each, such as 3,3,2, found "

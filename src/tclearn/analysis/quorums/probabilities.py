@@ -50,13 +50,13 @@ def failure_probabilities(report: QuorumAnalysis, each: float) -> tuple[FailureP
     )
 
 
-def probability_sentence(found: FailureProbabilities) -> str:
+def probability_sentence(risk: FailureProbabilities) -> str:
     """Describe the probabilities in one sentence."""
-    least = "" if found.exact else "at least "
-    halted, split = (f"{least}{in_percent(each)}" for each in (found.halted, found.split))
-    often = f"{100 * found.each:g} %"
+    least = "" if risk.exact else "at least "
+    halted, split = (f"{least}{in_percent(each)}" for each in (risk.halted, risk.split))
+    often = f"{100 * risk.each:g} %"
     fails = (
-        f"If each {found.of} of the core fails with probability {often}, the rest halts with "
+        f"If each {risk.of} of the core fails with probability {often}, the rest halts with "
         f"probability {halted}"
     )
     return (
@@ -65,11 +65,11 @@ def probability_sentence(found: FailureProbabilities) -> str:
     )
 
 
-def in_percent(chance: float | None) -> str:
+def in_percent(probability: float | None) -> str:
     """Format a probability with two significant digits."""
-    if chance is None:
+    if probability is None:
         return "a probability that takes too long to compute"
-    return f"{100 * chance:.2g} %" if chance < 0.995 else "100 %"
+    return f"{100 * probability:.2g} %" if probability < 0.995 else "100 %"
 
 
 def containing(family: Family, each: float) -> float | None:

@@ -49,14 +49,14 @@ def nested(value: object, place: str) -> QuorumSet:
     Raises:
         TrustError: The value is not a quorum set.
     """
-    return _nested(value, place, 0, _Count())
+    return _read_nested(value, place, 0, _Count())
 
 
 class NestedSetReader:
     """Reads the quorum sets of many nodes, parsing equal values once."""
 
     def __init__(self) -> None:
-        self._known: dict[bytes, QuorumSet] = {}
+        self._cache: dict[bytes, QuorumSet] = {}
 
     def get(self, value: Any, place: str) -> QuorumSet:
         """Read one quorum set.
@@ -65,23 +65,23 @@ class NestedSetReader:
             TrustError: The value is not a quorum set.
         """
         key = marshal.dumps(value)  # the quickest way from a tree of JSON to something hashable
-        if key not in self._known:
-            self._known[key] = nested(value, place)
-        return self._known[key]
+        if key not in self._cache:
+            self._cache[key] = nested(value, place)
+        return self._cache[key]
 
 
-def _nested(value: object, place: str, depth: int, count: _Count) -> QuorumSet:
+def _read_nested(value: object, place: str, depth: int, count: _Count) -> QuorumSet:
     fields = expect_object(value, place)
     if depth > DEPTH_MAX:
         raise TrustError(f"{place}: expected at most {DEPTH_MAX} levels of inner sets, found more")
     if "t" in fields or "v" in fields:
-        threshold = _threshold(fields, "t", place)
+        threshold = _read_threshold(fields, "t", place)
         entries = expect_list(fields.get("v"), f"{place}.v")
         validators = [each for each in entries if not isinstance(each, dict)]
         inner = [each for each in entries if isinstance(each, dict)]
         below = f"{place}.v"
     else:
-        threshold = _threshold(fields, "threshold", place)
+        threshold = _read_threshold(fields, "threshold", place)
         validators = expect_list(fields.get("validators", []), f"{place}.validators")
         below = f"{place}.innerQuorumSets"
         inner = expect_list(fields.get("innerQuorumSets") or [], below)
@@ -90,7 +90,7 @@ def _nested(value: object, place: str, depth: int, count: _Count) -> QuorumSet:
         threshold,
         tuple(expect_name(each, f"{place}: a validator") for each in validators),
         tuple(
-            _nested(each, f"{below}[{number}]", depth + 1, count)
+            _read_nested(each, f"{below}[{number}]", depth + 1, count)
             for number, each in enumerate(inner)
         ),
     )
@@ -104,7 +104,7 @@ class NamedSetReader:
         if len(self._sets) < len(sets):
             raise TrustError(f"{place}: two names differ only in spaces or the form of an accent")
         self._place = place
-        self._known: dict[str, tuple[QuorumSet, int]] = {}
+        self._cache: dict[str, tuple[QuorumSet, int]] = {}
 
     def get(self, name: str) -> QuorumSet:
         """The quorum set of this name.
@@ -123,9 +123,9 @@ class NamedSetReader:
             raise TrustError(
                 f"{place}: expected at most {DEPTH_MAX} levels of inner sets, found more"
             )
-        if name not in self._known:
-            self._known[name] = self._read(name, place, above)
-        quorum_set, entries = self._known[name]
+        if name not in self._cache:
+            self._cache[name] = self._read(name, place, above)
+        quorum_set, entries = self._cache[name]
         return quorum_set, entries
 
     def _read(self, name: str, place: str, above: tuple[str, ...]) -> tuple[QuorumSet, int]:
@@ -141,32 +141,32 @@ class NamedSetReader:
         if entries > ENTRIES_MAX:
             raise TrustError(f"{place}: expected at most {ENTRIES_MAX} entries, found more")
         validators = tuple(each for each in members if each not in self._sets)
-        threshold = _threshold(fields, "threshold", place)
+        threshold = _read_threshold(fields, "threshold", place)
         return QuorumSet(threshold, validators, tuple(each for each, _ in inner)), entries
 
 
-def _threshold(fields: Mapping[str, Any], key: str, place: str) -> int:
-    found = fields.get(key)
-    if isinstance(found, float) and found.is_integer():  # 2.0 is 2 in JSON
-        found = int(found)
-    if isinstance(found, bool) or not isinstance(found, int) or found < 0:
+def _read_threshold(fields: Mapping[str, Any], key: str, place: str) -> int:
+    threshold = fields.get(key)
+    if isinstance(threshold, float) and threshold.is_integer():  # 2.0 is 2 in JSON
+        threshold = int(threshold)
+    if isinstance(threshold, bool) or not isinstance(threshold, int) or threshold < 0:
         raise TrustError(
-            f"{place}.{key}: expected a whole number from 0, found {_described(found)}"
+            f"{place}.{key}: expected a whole number from 0, found {_describe(threshold)}"
         )
-    return found
+    return threshold
 
 
 def expect_object(value: object, place: str) -> dict[str, Any]:
     """Return a JSON object, or raise `TrustError`."""
     if not isinstance(value, dict):
-        raise TrustError(f"{place}: expected an object, found {_described(value)}")
+        raise TrustError(f"{place}: expected an object, found {_describe(value)}")
     return value
 
 
 def expect_list(value: object, place: str) -> list[Any]:
     """Return a JSON list, or raise `TrustError`."""
     if not isinstance(value, list):
-        raise TrustError(f"{place}: expected a list, found {_described(value)}")
+        raise TrustError(f"{place}: expected a list, found {_describe(value)}")
     return value
 
 
@@ -174,12 +174,12 @@ def expect_name(value: object, place: str) -> NodeId:
     """Return the identity of a node, or raise `TrustError`."""
     if not isinstance(value, str) or not 1 <= len(formed(value)) <= NAME_MAX:
         raise TrustError(
-            f"{place}: expected a text of 1 to {NAME_MAX} characters, found {_described(value)}"
+            f"{place}: expected a text of 1 to {NAME_MAX} characters, found {_describe(value)}"
         )
     return NodeId(formed(value))
 
 
-def _described(value: object) -> str:
+def _describe(value: object) -> str:
     match value:
         case None:
             return "nothing"

@@ -119,24 +119,24 @@ def analyse(
         groups: The group of each node, to analyse groups as well.
     """
     fbas = _without(graph.fbas(), failed)
-    able, kept = satisfiable(fbas), core(fbas)
-    intersection, disjoint = _intersection(kept, deadline())
+    satisfiable_fbas, core_fbas = satisfiable(fbas), core(fbas)
+    intersection, disjoint = _check_intersection(core_fbas, deadline())
     return QuorumAnalysis(
         graph,
         failed,
-        able.members,
-        kept.members,
+        satisfiable_fbas.members,
+        core_fbas.members,
         intersection,
         disjoint,
-        minimum_quorum(kept, deadline()),
-        minimum_blocking_set(kept, deadline()),
-        minimum_splitting_set(kept, deadline()),
-        minimum_splitting_set(able, deadline()),
-        minimal_quorums(kept, deadline()),
-        minimal_blocking_sets(kept, deadline()),
-        minimal_splitting_sets(kept, deadline()),
+        minimum_quorum(core_fbas, deadline()),
+        minimum_blocking_set(core_fbas, deadline()),
+        minimum_splitting_set(core_fbas, deadline()),
+        minimum_splitting_set(satisfiable_fbas, deadline()),
+        minimal_quorums(core_fbas, deadline()),
+        minimal_blocking_sets(core_fbas, deadline()),
+        minimal_splitting_sets(core_fbas, deadline()),
         groups,
-        None if groups is None else merged(kept, groups, deadline()),
+        None if groups is None else merged(core_fbas, groups, deadline()),
     )
 
 
@@ -175,17 +175,19 @@ def ask(
     failed: frozenset[NodeId] = frozenset(),
 ) -> QuorumAnswer:
     """Ask one question about a trust graph; the arguments are those of `analyse`."""
-    kept = core(_without(graph.fbas(), failed))
+    core_fbas = core(_without(graph.fbas(), failed))
     if question == "intersection":
-        return QuorumAnswer(question, kept.members, *_intersection(kept, deadline))
-    return QuorumAnswer(question, kept.members, smallest=_SEARCHES[question](kept, deadline))
+        return QuorumAnswer(question, core_fbas.members, *_check_intersection(core_fbas, deadline))
+    return QuorumAnswer(
+        question, core_fbas.members, smallest=_SEARCHES[question](core_fbas, deadline)
+    )
 
 
 def _without(fbas: Fbas, failed: frozenset[NodeId]) -> Fbas:
     return restricted(fbas, fbas.trust.members & ~fbas.mask(failed))
 
 
-def _intersection(
+def _check_intersection(
     fbas: Fbas, deadline: Deadline
 ) -> tuple[bool | None, tuple[frozenset[NodeId], frozenset[NodeId]] | None]:
     try:

@@ -100,7 +100,9 @@ def suggest(
             it.
     """
     count = sum(map(len, groups.values()))
-    impossible = _refuted(count, required.failing, required.lying, "hospitals") or _refuted(
+    impossible = _prove_impossible(
+        count, required.failing, required.lying, "hospitals"
+    ) or _prove_impossible(
         len(groups), required.failing_groups, required.lying_groups, "organisations"
     )
     if impossible is not None:
@@ -108,11 +110,11 @@ def suggest(
     fitting = [each for each in _proposals(groups) if each.meets(required)]
     if not fitting:
         return Suggestion(None, None)
-    best = max(fitting, key=lambda each: _reserve(each, required))
-    return Suggestion(replace(best, searched=_confirmed(groups, best, deadline)), None)
+    best = max(fitting, key=lambda each: _rank_margin(each, required))
+    return Suggestion(replace(best, searched=_confirm_by_search(groups, best, deadline)), None)
 
 
-def _refuted(count: int, failing: int, lying: int, what: str) -> str | None:
+def _prove_impossible(count: int, failing: int, lying: int, what: str) -> str | None:
     if failing >= count:
         return f"{failing} of {count} {what} may fail: then none would remain."
     if failing and count <= 2 * failing + lying:
@@ -198,29 +200,29 @@ def _in_words(form: ClosedForm) -> str:
     return f"quorum {form.quorum}, blocking {form.blocking}, splitting {splitting}"
 
 
-def _confirmed(
+def _confirm_by_search(
     groups: Mapping[str, Sequence[NodeId]], proposal: QuorumDesign, deadline: Deadline
 ) -> bool:
     """Whether a search without the closed forms finds the same numbers in time."""
     owners = {node: name for name, nodes in groups.items() for node in nodes}
     fbas = Fbas(dict.fromkeys(owners, proposal.quorum_set))
     searches = (minimum_quorum, minimum_blocking_set, minimum_splitting_set)
-    found = [search(fbas, deadline) for search in searches]
+    minima = [search(fbas, deadline) for search in searches]
     together = merged(fbas, owners, deadline)
     if not (
-        all(each.proved for each in found)
+        all(each.proved for each in minima)
         and together.blocking.complete
         and together.splitting.complete
     ):
         return False
-    numbers = [each.upper for each in found]
+    numbers = [each.upper for each in minima]
     numbers += [together.blocking.size_min, together.splitting.size_min]
     expected = [proposal.quorum, proposal.blocking, proposal.splitting]
     expected += [proposal.blocking_groups, proposal.splitting_groups]
     return numbers == expected
 
 
-def _reserve(proposal: QuorumDesign, required: Requirements) -> tuple[int, int, int]:
+def _rank_margin(proposal: QuorumDesign, required: Requirements) -> tuple[int, int, int]:
     """Rank by the margin over the requirements: smallest margin, total margin, quorum size."""
     wishes = (
         (proposal.blocking, required.failing),

@@ -15,7 +15,7 @@ SETS_MAX: Final = 5
 """Sets of a family that are listed in words; ``--json`` has all, in orbits."""
 
 _NO_QUORUM: Final = "There is no quorum: the network cannot decide."
-_DEEDS: Final[Mapping[str, str]] = MappingProxyType(
+_EFFECTS: Final[Mapping[str, str]] = MappingProxyType(
     {
         "halt": "halt the rest by failing together",
         "split": "split the rest by lying together",
@@ -29,27 +29,29 @@ Names = Mapping[NodeId, str]
 def sentences(report: QuorumAnalysis) -> list[str]:
     """Describe an analysis, one paragraph per entry."""
     names = report.graph.names()
-    lines = [_size(report), *report.graph.remarks(report.groups)]
+    lines = [_describe_size(report), *report.graph.remarks(report.groups)]
     if report.failed:
-        lines.append(f"Assumed failed: {_list(report.failed, names)}.")
+        lines.append(f"Assumed failed: {_join_names(report.failed, names)}.")
     if not report.has_quorum:
         lines.append(_NO_QUORUM)
         return lines
-    lines.append(_intersection(report, names))
+    lines.append(_describe_intersection(report, names))
     core = len(report.core)
-    lines.append(_minimum("The smallest quorum has", report.quorum, core, names))
-    lines.append(_smallest(report.blocking, core, names, _DEEDS["halt"]))
-    lines.append(_smallest(report.splitting, core, names, _DEEDS["split"]))
+    lines.append(_describe_minimum("The smallest quorum has", report.quorum, core, names))
+    lines.append(_describe_smallest(report.blocking, core, names, _EFFECTS["halt"]))
+    lines.append(_describe_smallest(report.splitting, core, names, _EFFECTS["split"]))
     if report.splitting_whole.upper != report.splitting.upper:
         count = len(report.satisfiable)
-        deed = "split off a node by lying together (counting all nodes in some quorum)"
-        lines.append(_smallest(report.splitting_whole, count, names, deed))
-    lines.append(_top_tier(report, names))
-    lines.append(_family("Minimal quorums", report.quorums, names))
-    lines.append(_family("Minimal blocking sets", report.blocking_sets, names))
-    lines.append(_family("Minimal splitting sets of the core", report.splitting_sets, names))
+        effect = "split off a node by lying together (counting all nodes in some quorum)"
+        lines.append(_describe_smallest(report.splitting_whole, count, names, effect))
+    lines.append(_describe_top_tier(report, names))
+    lines.append(_describe_family("Minimal quorums", report.quorums, names))
+    lines.append(_describe_family("Minimal blocking sets", report.blocking_sets, names))
+    lines.append(
+        _describe_family("Minimal splitting sets of the core", report.splitting_sets, names)
+    )
     if report.merged is not None:
-        lines.extend(_merged(report))
+        lines.extend(_describe_groups(report))
     if not report.complete:
         lines.append("The time limit was reached; these results are proved, but incomplete.")
     return lines
@@ -60,20 +62,22 @@ def answered(answer: QuorumAnswer, names: Names) -> str:
     if not answer.core:
         return _NO_QUORUM
     if answer.smallest is None:
-        return _intersection(answer, names)
+        return _describe_intersection(answer, names)
     if answer.question == "quorum":
-        return _minimum("The smallest quorum has", answer.smallest, len(answer.core), names)
-    return _smallest(answer.smallest, len(answer.core), names, _DEEDS[answer.question])
+        return _describe_minimum(
+            "The smallest quorum has", answer.smallest, len(answer.core), names
+        )
+    return _describe_smallest(answer.smallest, len(answer.core), names, _EFFECTS[answer.question])
 
 
 def answer_json(answer: QuorumAnswer) -> dict[str, Any]:
     """The answer to one question as JSON values, under the names of the whole report."""
-    found: dict[str, Any] = {"question": answer.question, "core": sorted(answer.core)}
+    common: dict[str, Any] = {"question": answer.question, "core": sorted(answer.core)}
     if answer.smallest is not None:
-        return {**found, "smallest": _minimum_json(answer.smallest), "complete": answer.settled}
+        return {**common, "smallest": _minimum_json(answer.smallest), "complete": answer.settled}
     disjoint = None if answer.disjoint is None else [sorted(each) for each in answer.disjoint]
     return {
-        **found,
+        **common,
         "intersection": answer.intersection,
         "disjoint_quorums": disjoint,
         "complete": answer.settled,
@@ -82,7 +86,7 @@ def answer_json(answer: QuorumAnswer) -> dict[str, Any]:
 
 def as_json(report: QuorumAnalysis) -> dict[str, Any]:
     """The report as JSON values; sets of nodes are lists of identities."""
-    found: dict[str, Any] = {
+    document: dict[str, Any] = {
         "source": report.graph.source,
         "nodes": len(report.graph.members),
         "remarks": report.graph.remarks(report.groups),
@@ -109,68 +113,68 @@ def as_json(report: QuorumAnalysis) -> dict[str, Any]:
         "complete": report.complete,
     }
     if report.merged is not None:
-        found["merged"] = {
+        document["merged"] = {
             "quorums": _family_json(report.merged.quorums),
             "blocking": _family_json(report.merged.blocking),
             "splitting": _family_json(report.merged.splitting),
         }
-    return found
+    return document
 
 
-def _size(report: QuorumAnalysis) -> str:
+def _describe_size(report: QuorumAnalysis) -> str:
     return (
         f"{report.graph.source}: {plural(len(report.graph.members), 'node')},"
         f" {len(report.satisfiable)} of them in some quorum, {len(report.core)} in the core."
     )
 
 
-def _intersection(report: QuorumAnalysis | QuorumAnswer, names: Names) -> str:
+def _describe_intersection(report: QuorumAnalysis | QuorumAnswer, names: Names) -> str:
     if report.disjoint is not None:
         first, second = report.disjoint
         return (
             "Two quorums are disjoint, so the network can fork even if all nodes are honest:\n"
-            f"  {_list(first, names)}\n  {_list(second, names)}"
+            f"  {_join_names(first, names)}\n  {_join_names(second, names)}"
         )
     if report.intersection is None:
         return "Quorum intersection was not decided within the time limit."
     return "Every two quorums share a node."
 
 
-def _smallest(found: Minimum, count: int, names: Names, deed: str) -> str:
+def _describe_smallest(minimum: Minimum, count: int, names: Names, effect: str) -> str:
     """Describe a smallest set that can halt or split the others, with an example."""
-    if found.lower is None:
-        return f"No set of nodes can {deed}."
-    if found.members is None:
-        return f"Fewer than {found.lower} cannot {deed}; the exact number is undecided."
-    if not found.members:
-        return f"No node has to act to {deed}: it has happened already."
-    share = percent_of_one(len(found.members) / count, 0)
-    who = f"{len(found.members)} of these {count} ({share}) can {deed}"
-    example = _list(found.members, names)
-    if found.proved:
+    if minimum.lower is None:
+        return f"No set of nodes can {effect}."
+    if minimum.members is None:
+        return f"Fewer than {minimum.lower} cannot {effect}; the exact number is undecided."
+    if not minimum.members:
+        return f"No node has to act to {effect}: it has happened already."
+    share = percent_of_one(len(minimum.members) / count, 0)
+    who = f"{len(minimum.members)} of these {count} ({share}) can {effect}"
+    example = _join_names(minimum.members, names)
+    if minimum.proved:
         return f"{who}, no fewer: {example}."
-    fewer = f" Fewer than {found.lower} cannot." if found.lower else ""
+    fewer = f" Fewer than {minimum.lower} cannot." if minimum.lower else ""
     return f"{who}: {example}.{fewer} Whether a smaller set can is undecided."
 
 
-def _minimum(begin: str, found: Minimum, count: int, names: Names) -> str:
-    if found.members is None:
-        return f"{begin} at least {found.lower} nodes; the exact number is undecided."
-    exact = "" if found.proved else f" at most (at least {found.lower})"
-    share = percent_of_one(len(found.members) / count, 0)
+def _describe_minimum(begin: str, minimum: Minimum, count: int, names: Names) -> str:
+    if minimum.members is None:
+        return f"{begin} at least {minimum.lower} nodes; the exact number is undecided."
+    exact = "" if minimum.proved else f" at most (at least {minimum.lower})"
+    share = percent_of_one(len(minimum.members) / count, 0)
     return (
-        f"{begin} {plural(len(found.members), 'node')}{exact}, {share} of the core:"
-        f" {_list(found.members, names)}."
+        f"{begin} {plural(len(minimum.members), 'node')}{exact}, {share} of the core:"
+        f" {_join_names(minimum.members, names)}."
     )
 
 
-def _top_tier(report: QuorumAnalysis, names: Names) -> str:
+def _describe_top_tier(report: QuorumAnalysis, names: Names) -> str:
     least = "" if report.quorums.complete else "at least "
     tier = report.top_tier
-    return f"The top tier has {least}{plural(len(tier), 'node')}: {_list(tier, names)}."
+    return f"The top tier has {least}{plural(len(tier), 'node')}: {_join_names(tier, names)}."
 
 
-def _family(title: str, family: Family, names: Names) -> str:
+def _describe_family(title: str, family: Family, names: Names) -> str:
     if not family.orbits:
         return f"{title}: none." if family.complete else f"{title}: none found in time."
     sizes = (
@@ -180,36 +184,36 @@ def _family(title: str, family: Family, names: Names) -> str:
     )
     count = f"{family.count:,}" if family.complete else f"at least {family.count:,}"
     lines = [f"{title}: {count}, of {sizes} each"]
-    lines.extend(f"  {_list(each, names)}" for each in islice(family, SETS_MAX))
+    lines.extend(f"  {_join_names(each, names)}" for each in islice(family, SETS_MAX))
     if family.count > SETS_MAX:
         lines.append(f"  … and {family.count - SETS_MAX:,} more")
     return "\n".join(lines)
 
 
-def _merged(report: QuorumAnalysis) -> list[str]:
-    found = report.merged
-    if found is None:
+def _describe_groups(report: QuorumAnalysis) -> list[str]:
+    merged = report.merged
+    if merged is None:
         return []
     itself: dict[NodeId, str] = {}
-    for family in (found.quorums, found.blocking, found.splitting):
+    for family in (merged.quorums, merged.blocking, merged.splitting):
         itself |= {each: each for each in family.nodes}
     return [
-        _family("Groups that can agree alone", found.quorums, itself),
-        _family("Groups that can halt the rest by failing", found.blocking, itself),
-        _family("Groups that can split the rest by lying", found.splitting, itself),
+        _describe_family("Groups that can agree alone", merged.quorums, itself),
+        _describe_family("Groups that can halt the rest by failing", merged.blocking, itself),
+        _describe_family("Groups that can split the rest by lying", merged.splitting, itself),
     ]
 
 
-def _list(nodes: Iterable[NodeId], names: Names) -> str:
+def _join_names(nodes: Iterable[NodeId], names: Names) -> str:
     return ", ".join(sorted((names[each] for each in nodes), key=natural)) or "nobody"
 
 
-def _minimum_json(found: Minimum) -> dict[str, Any]:
+def _minimum_json(minimum: Minimum) -> dict[str, Any]:
     return {
-        "nodes": None if found.members is None else sorted(found.members),
-        "lower": found.lower,
-        "upper": found.upper,
-        "proved": found.proved,
+        "nodes": None if minimum.members is None else sorted(minimum.members),
+        "lower": minimum.lower,
+        "upper": minimum.upper,
+        "proved": minimum.proved,
     }
 
 

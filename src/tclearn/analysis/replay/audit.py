@@ -59,8 +59,8 @@ def audit_by_replay(
     """
     tally = ReplayReportBuilder()
     groups = by_genesis(run, tally)
-    begun = {each.name: group.chain_id for group in groups for each in group.replicas}
-    law = ConvictionScope(begun, anchored)
+    chain_ids = {each.name: group.chain_id for group in groups for each in group.replicas}
+    scope = ConvictionScope(chain_ids, anchored)
     for group in groups:
         inputs = inputs_of(run, group, tally, data, alone=len(groups) == 1)
         if inputs is None:
@@ -69,7 +69,7 @@ def audit_by_replay(
         from .retrain import retrain
         from .revalidate import revalidate
 
-        revalidate(run, group.replicas, inputs, tally, progress, law)
+        revalidate(run, group.replicas, inputs, tally, progress, scope)
         if level == "L5":
             retrain(run, group.replicas, inputs, tally, progress)
             rerun(run, group.replicas, inputs, tally, progress)

@@ -56,10 +56,10 @@ class ComparisonRow:
         return self._extreme(more=self.better == "less")
 
     def _extreme(self, *, more: bool) -> tuple[int, ...]:
-        known = [each for each in self.values if isinstance(each, int | float)]
-        if self.better is None or len(set(known)) < 2:
+        numbers = [each for each in self.values if isinstance(each, int | float)]
+        if self.better is None or len(set(numbers)) < 2:
             return ()
-        extreme = max(known) if more else min(known)
+        extreme = max(numbers) if more else min(numbers)
         return tuple(number for number, each in enumerate(self.values) if each == extreme)
 
 
@@ -84,22 +84,22 @@ def compare(runs: Sequence[RunResult]) -> Comparison:
     if not 2 <= len(runs) <= RUNS_MAX:
         raise ReportError(f"expected 2 to {RUNS_MAX} runs to compare, found {len(runs)}")
     sections = {
-        "scenario": tuple(_scenario(runs)),
-        "outcome": tuple(_outcome(runs)),
-        "verdicts": tuple(_verdicts(runs)),
-        "scores": tuple(_scores(runs)),
-        "rounds": tuple(_rounds(runs)),
-        "messages": tuple(_messages(runs)),
-        "computing": tuple(_stages(runs, "computing", "busy_us", "us")),
-        "sending": tuple(_stages(runs, "sending", "size_bytes", "bytes")),
+        "scenario": tuple(_compare_scenarios(runs)),
+        "outcome": tuple(_compare_outcomes(runs)),
+        "verdicts": tuple(_compare_verdicts(runs)),
+        "scores": tuple(_compare_scores(runs)),
+        "rounds": tuple(_compare_rounds(runs)),
+        "messages": tuple(_compare_messages(runs)),
+        "computing": tuple(_compare_stages(runs, "computing", "busy_us", "us")),
+        "sending": tuple(_compare_stages(runs, "sending", "size_bytes", "bytes")),
     }
-    parting = _parting(runs[0].path, runs[1].path) if len(runs) == 2 else None
+    parting = _find_divergence(runs[0].path, runs[1].path) if len(runs) == 2 else None
     return Comparison(tuple(str(each.path) for each in runs), sections, parting)
 
 
-def _scenario(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+def _compare_scenarios(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     """The keys in which the scenarios differ; the name counts, the description does not."""
-    flat = [dict(_flat(resolved(run.scenario))) for run in runs]
+    flat = [dict(_flatten(resolved(run.scenario))) for run in runs]
     names = dict.fromkeys(name for each in flat for name in each if name != "description")
     for name in names:
         values = tuple(each.get(name) for each in flat)
@@ -109,14 +109,14 @@ def _scenario(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
             )
 
 
-def _flat(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:
+def _flatten(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:
     """Yield the non-empty values of nested mappings, by their dotted paths."""
     if isinstance(tree, Mapping):
         for key, value in tree.items():
-            yield from _flat(value, f"{path}.{key}" if path else str(key))
+            yield from _flatten(value, f"{path}.{key}" if path else str(key))
     elif isinstance(tree, list) and any(isinstance(each, Mapping) for each in tree):
         for number, value in enumerate(tree):
-            yield from _flat(value, f"{path}.{number}")
+            yield from _flatten(value, f"{path}.{number}")
     elif isinstance(tree, list):
         if tree:
             yield path, ", ".join(map(str, tree))
@@ -124,7 +124,7 @@ def _flat(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:
         yield path, tree
 
 
-def _outcome(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+def _compare_outcomes(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     facts = [run.facts for run in runs]
     scores = [each.global_score or Score(None, None) for each in facts]
     losses = [each.global_loss or Loss(None, None) for each in facts]
@@ -143,16 +143,16 @@ def _outcome(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     yield ComparisonRow("honest in quarantine", "count", quarantined)
 
 
-def _verdicts(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+def _compare_verdicts(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     for each in Invariant:
-        found = [run.facts.verdicts.get(each) for run in runs]
-        if each not in CONDITIONAL or any(found):
+        verdicts = [run.facts.verdicts.get(each) for run in runs]
+        if each not in CONDITIONAL or any(verdicts):
             yield ComparisonRow(
-                each, "text", tuple(None if one is None else one.verdict for one in found)
+                each, "text", tuple(None if one is None else one.verdict for one in verdicts)
             )
 
 
-def _scores(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+def _compare_scores(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     """Of the model accepted last, what the hospitals measured on their own L."""
     last = [_last_local(run) for run in runs]
     yield ComparisonRow(
@@ -167,7 +167,7 @@ def _scores(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
         tuple(None if each is None else int(each.min()) for each in last),
         "more",
     )
-    best = (_table(run, lambda run: run.rounds["global_score"].max()) for run in runs)
+    best = (_read_tables(run, lambda run: run.rounds["global_score"].max()) for run in runs)
     yield ComparisonRow("score on G, best candidate", "ppm", tuple(map(_whole, best)), "more")
 
 
@@ -177,13 +177,15 @@ def _last_local(run: RunResult) -> "pd.Series[int] | None":
         last = accepted["height"].iloc[-1] if len(accepted) else None
         return scores.loc[last].dropna() if last in scores.index else None
 
-    found = _table(run, measured)
-    return None if found is None or not len(found) else found
+    local_scores = _read_tables(run, measured)
+    return None if local_scores is None or not len(local_scores) else local_scores
 
 
-def _rounds(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+def _compare_rounds(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     latencies = [
-        _table(run, lambda run: run.rounds["decided_us"].diff().fillna(run.rounds["decided_us"]))
+        _read_tables(
+            run, lambda run: run.rounds["decided_us"].diff().fillna(run.rounds["decided_us"])
+        )
         for run in runs
     ]
 
@@ -199,8 +201,8 @@ def _rounds(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     yield of("time of a round, longest", lambda each: each.max())
 
 
-def _messages(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
-    sums = [_table(run, lambda run: run.messages.sum(numeric_only=True)) for run in runs]
+def _compare_messages(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
+    sums = [_read_tables(run, lambda run: run.messages.sum(numeric_only=True)) for run in runs]
     for name, column, unit, better in _MESSAGES:
         values = tuple(None if each is None else int(each[column]) for each in sums)
         yield ComparisonRow(name, unit, values, better)
@@ -214,7 +216,7 @@ _MESSAGES: tuple[tuple[str, str, Unit, Better | None], ...] = (
 )
 
 
-def _stages(
+def _compare_stages(
     runs: Sequence[RunResult], kind: str, column: str, unit: Unit
 ) -> Iterator[ComparisonRow]:
     """The cost of each stage, summed over the hospitals."""
@@ -223,13 +225,13 @@ def _stages(
         stages = run.stages[run.stages["kind"] == kind]
         return stages.groupby("stage", sort=False)[column].sum().to_dict()
 
-    found = [_table(run, summed) for run in runs]
-    for stage in dict.fromkeys(stage for each in found if each is not None for stage in each):
-        values = (None if each is None else int(each.get(stage, 0)) for each in found)
+    totals = [_read_tables(run, summed) for run in runs]
+    for stage in dict.fromkeys(stage for each in totals if each is not None for stage in each):
+        values = (None if each is None else int(each.get(stage, 0)) for each in totals)
         yield ComparisonRow(str(stage), unit, tuple(values))
 
 
-def _table(run: RunResult, read: Callable[[RunResult], Any]) -> Any:
+def _read_tables(run: RunResult, read: Callable[[RunResult], Any]) -> Any:
     """Read from a run's tables; None if the run did not write them.
 
     Raises:
@@ -248,7 +250,7 @@ def _length(value: Sized | None) -> int | None:
     return None if value is None else len(value)
 
 
-def _parting(first: Path, second: Path) -> ReplicaDivergence | None:
+def _find_divergence(first: Path, second: Path) -> ReplicaDivergence | None:
     """Go along the first replica that both runs have; None where they share none."""
     try:
         pairs = common_replicas(subject_of(first), subject_of(second))

@@ -51,12 +51,16 @@ def _compare(first: Value, second: Value, path: tuple[str, ...]) -> Divergence |
     ours, theirs = _entries(first), _entries(second)
     if not ours or [key for key, _ in ours] != [key for key, _ in theirs]:
         same = type(first) is type(second) and first == second
-        return None if same else Divergence(".".join(path), _shown(first), _shown(second))
-    found = (
+        return (
+            None
+            if same
+            else Divergence(".".join(path), _format_value(first), _format_value(second))
+        )
+    divergences = (
         _compare(value, other, (*path, key))
         for (key, value), (_, other) in zip(ours, theirs, strict=True)
     )
-    return next((each for each in found if each is not None), None)
+    return next((each for each in divergences if each is not None), None)
 
 
 def _entries(value: Value) -> list[tuple[str, Value]]:
@@ -68,7 +72,7 @@ def _entries(value: Value) -> list[tuple[str, Value]]:
     return []
 
 
-def _shown(value: Value) -> str:
+def _format_value(value: Value) -> str:
     if value is None:
         return "nothing"
     if isinstance(value, bytes):

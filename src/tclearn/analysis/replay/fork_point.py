@@ -50,19 +50,19 @@ def parting(first: Path, second: Path) -> ReplicaDivergence:
     common = -1
     for one, other in zip_longest(walk(first), walk(second)):
         if isinstance(one, Broken) or isinstance(other, Broken):
-            said = f"cannot be compared from height {common + 1} on: see tclearn audit"
+            sentence = f"cannot be compared from height {common + 1} on: see tclearn audit"
             return ReplicaDivergence(
-                name, common, None, f"the chains of {name} {said}", compared=False
+                name, common, None, f"the chains of {name} {sentence}", compared=False
             )
         if one is None or other is None:
             where = first if one is None else second
             if common < 0:
-                said = f"{where} contains no block that can be compared"
-                return ReplicaDivergence(name, common, None, said, compared=False)
-            said = f"are the same up to height {common}, where that of {where} ends"
-            return ReplicaDivergence(name, common, None, f"the chains of {name} {said}")
+                sentence = f"{where} contains no block that can be compared"
+                return ReplicaDivergence(name, common, None, sentence, compared=False)
+            sentence = f"are the same up to height {common}, where that of {where} ends"
+            return ReplicaDivergence(name, common, None, f"the chains of {name} {sentence}")
         if one.core_hash != other.core_hash:
-            return _parted(name, common, one, other)
+            return _describe_fork(name, common, one, other)
         common += 1
     if common < 0:
         return ReplicaDivergence(
@@ -73,11 +73,13 @@ def parting(first: Path, second: Path) -> ReplicaDivergence:
     )
 
 
-def _parted(name: str, common: int, one: ChainStep, other: ChainStep) -> ReplicaDivergence:
-    found = first_divergence(one.block.core, other.block.core)
-    field = "" if found is None else f": {found}"
+def _describe_fork(name: str, common: int, one: ChainStep, other: ChainStep) -> ReplicaDivergence:
+    divergence = first_divergence(one.block.core, other.block.core)
+    field = "" if divergence is None else f": {divergence}"
     if common < 0:
-        said = f"the runs have different genesis blocks (another coalition or another run){field}"
-        return ReplicaDivergence(name, common, 0, said, found)
-    said = f"the chains of {name} diverge at height {common + 1}{field}"
-    return ReplicaDivergence(name, common, common + 1, said, found)
+        sentence = (
+            f"the runs have different genesis blocks (another coalition or another run){field}"
+        )
+        return ReplicaDivergence(name, common, 0, sentence, divergence)
+    sentence = f"the chains of {name} diverge at height {common + 1}{field}"
+    return ReplicaDivergence(name, common, common + 1, sentence, divergence)

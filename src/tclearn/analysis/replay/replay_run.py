@@ -72,18 +72,21 @@ class Replay:
     @property
     def differences(self) -> tuple[str, ...]:
         """The differences, the earliest first."""
-        found = tuple(str(each) for each in self.findings)
+        findings = tuple(str(each) for each in self.findings)
         trace = self.trace
         if trace is None:
-            return found
+            return findings
         if trace.parting is not None:
-            expected, there = trace.parting.replayed, trace.parting.recorded
+            expected, recorded = trace.parting.replayed, trace.parting.recorded
             line = f"line {trace.parting.line} of {TRACE_FILE}"
-            return (f"{line}: expected {expected or _NO_LINE}, found {there or _NO_LINE}", *found)
+            return (
+                f"{line}: expected {expected or _NO_LINE}, found {recorded or _NO_LINE}",
+                *findings,
+            )
         if self.stated_digest not in (None, trace.recorded):
             stated = f"the digest {self.stated_digest} that run.json states"
-            return (*found, f"{TRACE_FILE}: expected {stated}, found {trace.recorded}")
-        return found
+            return (*findings, f"{TRACE_FILE}: expected {stated}, found {trace.recorded}")
+        return findings
 
     @property
     def exit_status(self) -> int:
@@ -132,7 +135,7 @@ def _replay(
 
     stated = stated_by(run)
     status = stated.status
-    recorded = {each.name: _end(each) for each in directories}
+    recorded = {each.name: _read_end(each) for each in directories}
     last = max((height for height, _ in recorded.values() if height is not None), default=0)
     until = None if timeline is None else timeline.until
     reached = 0
@@ -149,10 +152,10 @@ def _replay(
             enough = status not in WHOLE and reached > last
         return _ENOUGH if enough else None
 
-    with replayed(inputs, show, stopped, timeline) as (again, outcome):
+    with replayed(inputs, show, stopped, timeline) as (replay_directory, outcome):
         whole = outcome.stopped_by is None and status in WHOLE
-        compare_replicas(run, replicas, again, inputs, tally, whole=whole)
-        trace = _traces(run, again.trace, tally, whole=whole)
+        compare_replicas(run, replicas, replay_directory, inputs, tally, whole=whole)
+        trace = _check_trace(run, replay_directory.trace, tally, whole=whole)
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
     if status not in frozenset(Ending):
         tally.leave(f"the run reports that it is {status}: a truncated ledger would look the same")
@@ -167,23 +170,23 @@ def _replay(
 
 
 def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBuilder) -> Replay:
-    pairs = {each.name: ReplicaPair(*_end(each), *_NOTHING) for each in directories}
+    pairs = {each.name: ReplicaPair(*_read_end(each), *_NOTHING) for each in directories}
     report, stated = tally.report(), stated_by(run)
     compared = (stated.trace_digest, None, pairs, report.findings, report.unchecked)
     return Replay(stated.status, False, False, None, *compared)
 
 
-def _traces(
-    run: Path, again: Path, tally: ReplayReportBuilder, *, whole: bool
+def _check_trace(
+    run: Path, replayed: Path, tally: ReplayReportBuilder, *, whole: bool
 ) -> TraceComparison | None:
     recorded = run / TRACE_FILE
     if not recorded.is_file():
         tally.leave(f"the run has no {TRACE_FILE}: only its blocks were compared")
         return None
-    return compare_traces(recorded, again, whole=whole)
+    return compare_traces(recorded, replayed, whole=whole)
 
 
-def _end(directory: Path) -> _End:
+def _read_end(directory: Path) -> _End:
     """Height and core hash of the last sound block of a replica."""
     end: _End = _NOTHING
     for step in walk(directory):

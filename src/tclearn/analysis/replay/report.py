@@ -51,7 +51,7 @@ class ReplayReportBuilder:
     """How much was checked so far."""
     _findings: list[Finding] = field(default_factory=list)
     _unchecked: dict[str, None] = field(default_factory=dict)
-    _found: dict[str | None, int] = field(default_factory=dict)
+    _finding_counts: dict[str | None, int] = field(default_factory=dict)
 
     def find(
         self,
@@ -75,8 +75,8 @@ class ReplayReportBuilder:
             offset: Where in it, in bytes.
             culprits: The signers of the false statement.
         """
-        self._found[node] = self._found.get(node, 0) + 1
-        if self._found[node] <= FINDING_COUNT_MAX:
+        self._finding_counts[node] = self._finding_counts.get(node, 0) + 1
+        if self._finding_counts[node] <= FINDING_COUNT_MAX:
             code, expected, found = violation.code, violation.expected, violation.found
             place = (code, level, node, height, file, offset)
             finding = Finding(*place, expected, found, culprits)

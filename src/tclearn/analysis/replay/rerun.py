@@ -77,7 +77,7 @@ def replayed(
 def compare_replicas(
     run: Path,
     replicas: Sequence[Path],
-    again: RunDirectory,
+    replay_directory: RunDirectory,
     inputs: RunInputs,
     tally: ReplayReportBuilder,
     *,
@@ -89,7 +89,7 @@ def compare_replicas(
     comparison = _Comparison(run, tally, finished=finished, whole=whole)
     for directory in replicas:
         if directory.name in names:
-            comparison.compare(directory, again.ledger(names[directory.name]))
+            comparison.compare(directory, replay_directory.ledger(names[directory.name]))
         else:
             comparison.find(directory.name, "no such replica", "one")
     for name in sorted(names):
@@ -119,7 +119,7 @@ class _Comparison:
                 return
             if theirs is None:
                 if self._whole:
-                    self._ends_early(name, height)
+                    self._report_early_end(name, height)
                 return
             if ours is None:
                 if not self._whole:
@@ -128,7 +128,7 @@ class _Comparison:
                 return
             self._tally.counters.blocks += 1
             if ours.core_hash != theirs.core_hash:
-                self._differ(name, ours, theirs)
+                self._report_difference(name, ours, theirs)
                 return
 
     def missing(self, name: str) -> None:
@@ -150,17 +150,17 @@ class _Comparison:
             offset=None if step is None else step.offset,
         )
 
-    def _differ(self, name: str, ours: ChainStep, theirs: ChainStep) -> None:
+    def _report_difference(self, name: str, ours: ChainStep, theirs: ChainStep) -> None:
         authors = trained_otherwise(ours.block.core.body, theirs.block.core.body)
         if authors:
             expected = f"the update that training on the data of {', '.join(authors)} yields"
             self.find(name, expected, "another, signed by its author", theirs)
             return
         whole = Divergence("core hash", ours.core_hash.hex(), theirs.core_hash.hex())
-        parting = first_divergence(ours.block.core, theirs.block.core) or whole
-        self.find(name, f"{parting.field} {parting.first}", parting.second, theirs)
+        divergence = first_divergence(ours.block.core, theirs.block.core) or whole
+        self.find(name, f"{divergence.field} {divergence.first}", divergence.second, theirs)
 
-    def _ends_early(self, name: str, height: int) -> None:
+    def _report_early_end(self, name: str, height: int) -> None:
         """A finished run has all that its replay has; of others, a part is what is to be found."""
         if self._finished:
             self._tally.find(

@@ -75,10 +75,10 @@ def retrain(
     for (code, author), step in first.items():
         expected, what = _FINDINGS[code]
         rounds = plural(counts[code, author], "round")
-        found = f"{author}: {what} ({rounds}; this auditor's finding, which no signature proves)"
+        actual = f"{author}: {what} ({rounds}; this auditor's finding, which no signature proves)"
         tally.find(
             "L5",
-            Violation(code, expected, found),
+            Violation(code, expected, actual),
             node=None,
             height=step.after.height,
             file=str(step.file.relative_to(run)),

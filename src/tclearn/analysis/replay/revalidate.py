@@ -75,7 +75,7 @@ def revalidate(
     inputs: RunInputs,
     tally: ReplayReportBuilder,
     progress: Progress,
-    law: ConvictionScope,
+    scope: ConvictionScope,
 ) -> None:
     """Judge the candidates of some replicas again, height by height.
 
@@ -87,13 +87,13 @@ def revalidate(
         inputs: The inputs of the run.
         tally: Added to.
         progress: Receives the bytes of ledger that were read, and their total.
-        law: The hospitals that the chain may convict.
+        scope: The hospitals that the chain may convict.
     """
     blobs = BlobStore(run / BLOBS_FOLDER)
     cache = ValidationCache(inputs.judges, inputs.coalition.plan, blobs)
     total = ledger_size(replicas)
     signers: dict[str, Signers] = {}
-    signers |= {each.name: Signers(law, signers) for each in replicas}
+    signers |= {each.name: Signers(scope, signers) for each in replicas}
     reading = [
         _Replica(run, each, cache, blobs, tally, signers[each.name], inputs.coalition.data)
         for each in replicas
@@ -170,10 +170,12 @@ class _Replica:
                 continue
             self._tally.counters.verdicts += 1
             scores = tuple(each for each in seal.scores if not each[0].startswith(REFUSED))
-            found = Assessment(seal.accept, seal.reason, scores)
-            if found != expected:
-                said = f"{seal.node}: {expected}"
-                self._find(step, "VERDICT_DIFFERS", said, str(found), (seal.node, Verdict))
+            recorded = Assessment(seal.accept, seal.reason, scores)
+            if recorded != expected:
+                correct = f"{seal.node}: {expected}"
+                self._report_finding(
+                    step, "VERDICT_DIFFERS", correct, str(recorded), (seal.node, Verdict)
+                )
 
     def _check_claim(self, step: ChainStep, candidate: ModelCandidate) -> bool:
         """Compare the recorded score on G; whether the candidate can be judged at all.
@@ -185,8 +187,10 @@ class _Replica:
         except BlobError as error:
             self._tally.counters.verdicts_skipped += len(step.block.seal.verdicts)
             path = self._blobs.path(candidate.model.file)
-            found = str(error) if path.exists() else "nothing"
-            self._find(step, "CANDIDATE_UNREADABLE", f"the model in {self._relative(path)}", found)
+            actual = str(error) if path.exists() else "nothing"
+            self._report_finding(
+                step, "CANDIDATE_UNREADABLE", f"the model in {self._relative(path)}", actual
+            )
             return False
         refused = step.block.core.type is RecordType.REJECTED and any(
             seal.reason == Reason.GLOBAL_CLAIM for seal in step.block.seal.verdicts
@@ -194,8 +198,10 @@ class _Replica:
         if score is not None and score != candidate.global_score and not refused:
             stated = f"{candidate.global_score} ppm"
             leader = step.block.core.proposer
-            said = None if leader is None else (leader, Proposal)
-            self._find(step, "CLAIM_DIFFERS", f"a score on G of {score} ppm", stated, said)
+            signed = None if leader is None else (leader, Proposal)
+            self._report_finding(
+                step, "CLAIM_DIFFERS", f"a score on G of {score} ppm", stated, signed
+            )
         return True
 
     def _is_sum(self, before: ChainState, candidate: ModelCandidate) -> bool | None:
@@ -222,8 +228,8 @@ class _Replica:
                 is_sum = self._is_sum(before, body)
                 if not is_sum:
                     return None if is_sum is None else Assessment(accept=False, reason=SUM_REASON)
-                found = self._cache.validation(seal.node, body, bar)
-                return _assessment(self._cache.guarded(found, body, before))
+                validation = self._cache.validation(seal.node, body, bar)
+                return _assessment(self._cache.guarded(validation, body, before))
             case EndCandidate():
                 if seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2
@@ -254,23 +260,23 @@ class _Replica:
             return False
         return True
 
-    def _find(
+    def _report_finding(
         self,
         step: ChainStep,
         code: str,
         expected: str,
-        found: str,
-        said: tuple[NodeId, type[Statement]] | None = None,
+        actual: str,
+        signed: tuple[NodeId, type[Statement]] | None = None,
     ) -> None:
         """Report a difference, and convict the hospital if it has signed the verdict."""
         self._tally.find(
             "L4",
-            Violation(code, expected, found),
+            Violation(code, expected, actual),
             node=self._name,
             height=step.after.height,
             file=self._relative(step.file),
             offset=step.offset,
-            culprits=(said[0],) if said is not None and self._signers.answers(*said) else (),
+            culprits=(signed[0],) if signed is not None and self._signers.answers(*signed) else (),
         )
 
     def _relative(self, path: Path) -> str:

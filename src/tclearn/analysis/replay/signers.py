@@ -19,14 +19,14 @@ from tclearn.simulation.runs.walk import ChainStep
 class Signers:
     """Follows a replica, together with the others that have its genesis."""
 
-    def __init__(self, law: ConvictionScope, others: Mapping[str, "Signers"]) -> None:
+    def __init__(self, scope: ConvictionScope, others: Mapping[str, "Signers"]) -> None:
         """Start.
 
         Args:
-            law: The hospitals that the chain may convict.
+            scope: The hospitals that the chain may convict.
             others: The same of each replica, by the name of its folder.
         """
-        self._law = law
+        self._scope = scope
         self._others = others
         self._keys: Keyring | None = None
         self._step: ChainStep | None = None
@@ -46,19 +46,19 @@ class Signers:
         keys, step = self._keys, self._step
         if keys is None or step is None or not keys.speaks:
             return False
-        known = keys.deciding(step.after.height)
-        said = sealed_statements(step.block, step.core_hash, known)
+        deciding = keys.deciding(step.after.height)
+        statements = sealed_statements(step.block, step.core_hash, deciding)
         return (
             any(
-                invalid(signature_check("BAD_SIGNATURE", each, known)) is None
-                for each in said
+                invalid(signature_check("BAD_SIGNATURE", each, deciding)) is None
+                for each in statements
                 if each.node == node and isinstance(each.statement, kind)
             )
-            and not self._goes_another_way(node)
-            and self._law.convicts(keys.chain_id, node)
+            and not self._has_diverged(node)
+            and self._scope.convicts(keys.chain_id, node)
         )
 
-    def _goes_another_way(self, node: NodeId) -> bool:
+    def _has_diverged(self, node: NodeId) -> bool:
         """Whether a quorum has signed another chain in a hospital's own replica."""
         own = self._others.get(node)
         if own is None or own._keys is None:

@@ -148,7 +148,7 @@ class Timeline:
             return
         if isinstance(event, Begin):
             self._slots[instance] = event.slot
-        for kind, words in (_input(event), *_asked(outputs)):
+        for kind, words in (_describe_input(event), *_describe_outputs(outputs)):
             self._keep(time_us, instance, kind, words, None)
 
     def traced(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
@@ -157,12 +157,12 @@ class Timeline:
         if instance not in self.instances:
             return
         kind = _OF_TRACE.get(event, "says")
-        said = dict(words)
+        details = dict(words)
         if event == "externalize" and tuple(words) != _STATED:
             kind = "says"  # SCP's statement of that name
         if kind == "says":
-            said = {"kind": event, **said}
-        self._keep(time_us, instance, kind, said, self._line)
+            details = {"kind": event, **details}
+        self._keep(time_us, instance, kind, details, self._line)
         height = words.get("height")
         if kind == "appends" and isinstance(height, int):
             self._heights[instance] = height
@@ -180,7 +180,7 @@ class Timeline:
             self.moments.append(Moment(time_us, at, slot, kind, words, line))
 
 
-def _input(event: Input) -> tuple[Kind, dict[str, Word]]:
+def _describe_input(event: Input) -> tuple[Kind, dict[str, Word]]:
     match event:
         case Begin():
             return "opens", {"slot": event.slot, "leader": event.leader}
@@ -202,7 +202,7 @@ def _input(event: Input) -> tuple[Kind, dict[str, Word]]:
             return "timer ends", {"timer": timer}
 
 
-def _asked(outputs: tuple[Output, ...]) -> Iterator[tuple[Kind, dict[str, Word]]]:
+def _describe_outputs(outputs: tuple[Output, ...]) -> Iterator[tuple[Kind, dict[str, Word]]]:
     """The outputs of a node that no trace line shows."""
     for output in outputs:
         match output:

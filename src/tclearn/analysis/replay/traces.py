@@ -46,8 +46,8 @@ def compare_traces(recorded: Path, replayed: Path, *, whole: bool) -> TraceCompa
         StoreError: When one cannot be read.
     """
     digest = hashlib.sha256()
-    count, parting, comparing = 0, None, True
-    for ours, theirs in zip_longest(_lines(replayed), _lines(recorded)):
+    count, divergence, comparing = 0, None, True
+    for ours, theirs in zip_longest(_read_lines(replayed), _read_lines(recorded)):
         digest.update(theirs or b"")
         if not comparing:
             continue
@@ -57,11 +57,11 @@ def compare_traces(recorded: Path, replayed: Path, *, whole: bool) -> TraceCompa
         comparing = False
         ended = ours is None or theirs is None or not theirs.endswith(b"\n")
         if whole or not ended:
-            parting = TraceDivergence(count + 1, _shown(theirs), _shown(ours))
-    return TraceComparison(count, parting, digest.hexdigest())
+            divergence = TraceDivergence(count + 1, _decode_line(theirs), _decode_line(ours))
+    return TraceComparison(count, divergence, digest.hexdigest())
 
 
-def _lines(path: Path) -> Iterator[bytes]:
+def _read_lines(path: Path) -> Iterator[bytes]:
     try:
         with open_regular(path) as lines:
             while line := lines.readline(LINE_SIZE_MAX):
@@ -70,5 +70,5 @@ def _lines(path: Path) -> Iterator[bytes]:
         raise StoreError(f"cannot read {path}: {error.strerror}") from None
 
 
-def _shown(line: bytes | None) -> str | None:
+def _decode_line(line: bytes | None) -> str | None:
     return None if line is None else line.decode(errors="backslashreplace").rstrip("\n")

@@ -94,8 +94,8 @@ class ValidationCache:
         if self._plan.norm is None or candidate.total is None:
             return True
         file, total = self._blobs.get(before.model.file), self._blobs.get(candidate.total)
-        made = self._plan.proven_sum(file, total, len(candidate.updates), before.bound_step)
-        return made == self._file(candidate)
+        expected = self._plan.proven_sum(file, total, len(candidate.updates), before.bound_step)
+        return expected == self._file(candidate)
 
     def has_false_direction(self, before: ChainState, candidate: CollectionCandidate) -> bool:
         """Whether a collection names another direction than that of the gradient on G."""
@@ -123,10 +123,10 @@ class ValidationCache:
         return self._validations[key]
 
     def guarded(
-        self, found: Validation, candidate: ModelCandidate, before: ChainState
+        self, validation: Validation, candidate: ModelCandidate, before: ChainState
     ) -> Validation:
         """The same after the check for recalled backdoors."""
-        return guarded(found, self._plan, self._file(candidate), before.triggers)
+        return guarded(validation, self._plan, self._file(candidate), before.triggers)
 
     def raised(self, bars: Bars, candidate: ModelCandidate) -> Bars:
         """The bars after this candidate was accepted.

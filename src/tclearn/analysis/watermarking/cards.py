@@ -67,7 +67,7 @@ def card(
         preprocessing: The result of `fl.pipeline.preprocessing`; None if unknown.
     """
     weights = next(iter(files.values()))
-    said = {
+    predicate = {
         "chain": source.chain.chain_id.hex(),
         "height": source.height,
         "recorded": source.chain.model.tensors.hex(),
@@ -76,7 +76,7 @@ def card(
         "preprocessing": preprocessing,
     }
     digests = {name: sha256(file).hex() for name, file in files.items()}
-    return sign_statement(CARD_KIND, digests, said, node, key)
+    return sign_statement(CARD_KIND, digests, predicate, node, key)
 
 
 def load(path: Path) -> SuspectModel:
@@ -121,17 +121,17 @@ def verified_card(path: Path, chain: ChainState) -> Card:
             "writes both"
         ) from None
     try:
-        signer, subject, said = verify_statement(data, CARD_KIND, voting_keys(chain))
+        signer, subject, predicate = verify_statement(data, CARD_KIND, voting_keys(chain))
     except MarkError as error:
         raise CardError(f"{place}: {error}") from None
-    if said.get("chain") != chain.chain_id.hex():
+    if predicate.get("chain") != chain.chain_id.hex():
         raise CardError(f"{place} belongs to a model of another run")
     digest = sha256(file).hex()
     if digest not in subject.values():
         raise CardError(
             f"{path} was changed: expected SHA-256 {', '.join(subject.values())}, found {digest}"
         )
-    height, member = said.get("height"), said.get("member")
+    height, member = predicate.get("height"), predicate.get("member")
     if type(height) is not int or not isinstance(member, str | None):
         raise CardError(f"{place} does not identify its model")
     return Card(signer, height, member)

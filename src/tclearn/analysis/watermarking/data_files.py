@@ -73,14 +73,14 @@ def images_in(path: Path, arrays: Arrays) -> dict[str, Images]:
     Raises:
         MarkError: There are none.
     """
-    found = {
+    images = {
         name: values
         for name, values in arrays.items()
         if values.dtype == np.uint8 and values.ndim == 3
     }
-    if not found:
+    if not images:
         raise MarkError(f"{path} contains no greyscale images: expected uint8[n, height, width]")
-    return found
+    return images
 
 
 def arrays_file(arrays: Arrays) -> bytes:
@@ -106,62 +106,69 @@ def read_cells(
     table = read_table(path, TableSpec("", decimal=decimal))
     if not len(table):
         raise MarkError(f"{path} has no rows below its header")
-    shown = cache(partial(sign_shown, table))
+    detect_sign = cache(partial(sign_shown, table))
     columns = []
     for name in table.names:
-        known = like and name in like.table.names and like.values[:, like.table.names.index(name)]
+        reference = (
+            like and name in like.table.names and like.values[:, like.table.names.index(name)]
+        )
         columns.append(
-            _column(table, name, shown, known if isinstance(known, np.ndarray) else None)
+            _read_column(
+                table, name, detect_sign, reference if isinstance(reference, np.ndarray) else None
+            )
         )
     values, digits, signs = zip(*columns, strict=True)
     return NumericTable(table, np.column_stack(values), np.array(digits), signs)
 
 
-def _column(
+def _read_column(
     table: Table,
     name: str,
-    shown: Callable[[], Sign | None],
+    detect_sign: Callable[[], Sign | None],
     like: NDArray[np.float64] | None,
 ) -> tuple[NDArray[np.float64], int, Sign]:
     """Return the numbers of a column, their number of decimals, and the decimal separator."""
     column = table.cells(name)
     if not is_text(column):
         return typed_numbers(column), DIGITS_MAX, "."
-    found = numbers_of(column, table.decimal, shown)
-    if found.unclear.any() and like is not None:
+    numbers = numbers_of(column, table.decimal, detect_sign)
+    if numbers.unclear.any() and like is not None:
         both: tuple[Sign, Sign] = (".", ",")
-        found = min((numbers_of(column, sign, shown) for sign in both), key=partial(_apart, like))
-    for row in np.flatnonzero(found.unclear)[:1].tolist():
+        numbers = min(
+            (numbers_of(column, sign, detect_sign) for sign in both),
+            key=partial(_median_distance, like),
+        )
+    for row in np.flatnonzero(numbers.unclear)[:1].tolist():
         raise DataError(
             f"{table.at(row, name)}: {unclear(column[row].as_py())}; set the decimal separator "
             "with --decimal"
         )
     digits, signs = 0, set[str]()
-    for text, value in zip(column.to_pylist(), found.values.tolist(), strict=True):
+    for text, value in zip(column.to_pylist(), numbers.values.tolist(), strict=True):
         decimals = _DECIMALS.search(text)
         # If the separator groups thousands, the value equals that of all digits.
         if decimals and math.isfinite(value) and abs(value) != int(re.sub(r"\D", "", text)):
             digits, signs = max(digits, len(decimals[2])), signs | {decimals[1]}
-    return found.values, min(digits, DIGITS_MAX), "," if signs == {","} else "."
+    return numbers.values, min(digits, DIGITS_MAX), "," if signs == {","} else "."
 
 
-def _apart(like: NDArray[np.float64], found: Numbers) -> float:
+def _median_distance(like: NDArray[np.float64], numbers: Numbers) -> float:
     """The distance between the medians of two columns."""
-    return abs(float(np.nanmedian(found.values)) - float(np.nanmedian(like)))
+    return abs(float(np.nanmedian(numbers.values)) - float(np.nanmedian(like)))
 
 
 def marked_file(
     path: Path,
     key: bytes,
     destination: str,
-    kept: Collection[str] = (),
+    unmarked: Collection[str] = (),
     decimal: Sign | None = None,
 ) -> Marked:
     """Return a data file watermarked for the recipient `destination`.
 
     Args:
         key: The distributor's secret key.
-        kept: Columns of a table to leave unchanged, such as patient ids.
+        unmarked: Columns of a table to leave unchanged, such as patient ids.
         decimal: The decimal separator, if the table is ambiguous.
 
     Raises:
@@ -170,20 +177,20 @@ def marked_file(
     """
     if is_arrays(path):
         arrays = read_arrays(path)
-        found = images_in(path, arrays)
-        for name, images in found.items():
+        by_name = images_in(path, arrays)
+        for name, images in by_name.items():
             arrays[name] = mark_images(images, key, destination)
-        return Marked(arrays_file(arrays), {name: len(images) for name, images in found.items()})
+        return Marked(arrays_file(arrays), {name: len(images) for name, images in by_name.items()})
     if suffix_of(path) not in TEXT_SUFFIXES:
         raise MarkError(f"{path}: expected {', '.join(TEXT_SUFFIXES)} or {ARRAYS_SUFFIX}")
     cells = read_cells(path, decimal)
-    kept = [formed(name) for name in kept]
-    for name in kept:
+    unmarked = [formed(name) for name in unmarked]
+    for name in unmarked:
         cells.table.check(name, "column")
     values = cells.values.copy()
     for column in values.T:  # a shifted 999 would look like a measurement
         column[np.isin(column, missing_codes(column))] = np.nan
-    return _written(cells, mark_table(values, cells.digits, key, destination), kept)
+    return _write_table(cells, mark_table(values, cells.digits, key, destination), unmarked)
 
 
 def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
@@ -196,21 +203,23 @@ def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
     if not is_arrays(path):
         raise MarkError(f"{path}: a learnable watermark needs images; give an .npz file")
     arrays = read_arrays(path)
-    found = images_in(path, arrays)
-    for name, images in found.items():
+    by_name = images_in(path, arrays)
+    for name, images in by_name.items():
         labels = arrays.get(name.replace("images", "labels"))
         if labels is None or labels.size != len(images):
             raise MarkError(f"{path}: {name} has no labels; a learnable watermark needs them")
         classes = labels.reshape(-1).astype(np.int64)
         arrays[name] = mark_learnably(images, classes, key, destination)
-    return Marked(arrays_file(arrays), {name: len(images) for name, images in found.items()})
+    return Marked(arrays_file(arrays), {name: len(images) for name, images in by_name.items()})
 
 
-def _written(cells: NumericTable, marked: NDArray[np.float64], kept: Collection[str]) -> Marked:
+def _write_table(
+    cells: NumericTable, marked: NDArray[np.float64], unmarked: Collection[str]
+) -> Marked:
     """Write a table with its watermarked numbers; all other cells are unchanged."""
     table = cells.table
     changed = (marked != cells.values) & np.isfinite(marked)
-    changed[:, [name in kept for name in table.names]] = False
+    changed[:, [name in unmarked for name in table.names]] = False
     if not changed.any():
         raise MarkError(f"{table.path}: no cell was changed, so the copy would carry no watermark")
     columns = []

@@ -40,7 +40,9 @@ def trace_file(
     images = images_in(file, read_arrays(file))
     if len({each.shape[1:] for each in images.values()}) > 1:
         raise MarkError(f"{file} contains images of several sizes; give one size at a time")
-    return trace_images(np.concatenate(list(images.values())), secret, destinations, _size(size))
+    return trace_images(
+        np.concatenate(list(images.values())), secret, destinations, _parse_size(size)
+    )
 
 
 def trace_model(
@@ -63,16 +65,16 @@ def _trace_cells(
         raise MarkError(
             "tracing a table requires the original without a watermark; give it with --original"
         )
-    known = read_cells(original, decimal)
-    seen = read_cells(file, like=known)
-    suspect = np.full((len(seen.values), len(known.table.names)), np.nan)
-    for column, name in enumerate(known.table.names):
-        if name in seen.table.names:
-            suspect[:, column] = seen.values[:, seen.table.names.index(name)]
-    return trace_table(known.values, suspect, secret, destinations)
+    reference = read_cells(original, decimal)
+    leaked = read_cells(file, like=reference)
+    suspect = np.full((len(leaked.values), len(reference.table.names)), np.nan)
+    for column, name in enumerate(reference.table.names):
+        if name in leaked.table.names:
+            suspect[:, column] = leaked.values[:, leaked.table.names.index(name)]
+    return trace_table(reference.values, suspect, secret, destinations)
 
 
-def _size(text: str | None) -> tuple[int, int] | None:
+def _parse_size(text: str | None) -> tuple[int, int] | None:
     """Read `HEIGHTxWIDTH`."""
     if text is None:
         return None

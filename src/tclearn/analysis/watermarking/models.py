@@ -79,7 +79,7 @@ def export_model(
     node = scenario.hospitals[0]
     signer = voting_key(scenario, node)
     file, entry = source.file, None
-    copy_for = None if member is None else _member(member, source)
+    copy_for = None if member is None else _require_member(member, source)
     if copy_for is not None:
         secret = read_key(run / MARKS_FOLDER / KEY_FILE, make=True)
         file = to_bytes(fingerprinted(from_bytes(spec_of(file), file), secret, copy_for))
@@ -109,17 +109,17 @@ def embed_mark(
     """Train an owner's watermark into a model, and register it."""
     check_new(path)
     scenario, source = unpacked(run), recorded_model(run)
-    node = _member(owner, source)
+    node = _require_member(owner, source)
     verified_card(model, source.chain)
-    found = load(model)
+    unmarked = load(model)
     secret = read_key(key, make=True)
     pin()
-    there = with_data(scenario, run, None)
-    if there is None:
+    with_files = with_data(scenario, run, None)
+    if with_files is None:
         raise MarkError(f"the data of {run} were not found, and watermarking needs them")
-    cohort = divided(there)
+    cohort = divided(with_files)
     samples = cohort.shares[scenario.hospitals.index(owner)].train
-    file = to_bytes(embed(found.spec, found.weights, samples, MARKING, secret, bits))
+    file = to_bytes(embed(unmarked.spec, unmarked.weights, samples, MARKING, secret, bits))
     signer = voting_key(scenario, node)
     fitted = fitted_in(scenario, run)
     _write({path: file}, source, None, node, signer, preprocessing(fitted) if fitted else None)
@@ -141,28 +141,28 @@ def find_marks(
     original: Path | None,
 ) -> tuple[list[Detection], Registration | None]:
     """Look for the watermark of each key; also return the earliest registered claim."""
-    found_model = load(model)
-    weights = found_model.weights
+    suspect = load(model)
+    weights = suspect.weights
     if original is not None:
         marked = load(original)
-        if marked.spec != found_model.spec:
+        if marked.spec != suspect.spec:
             raise MarkError(f"{model} and {original} have different architectures")
         weights = aligned(marked.weights, weights)
-    known = () if run is None else registrations(run, recorded_model(run))
+    entries = () if run is None else registrations(run, recorded_model(run))
     rows: list[Detection] = []
     claims: list[Registration] = []
     for path in keys:
         secret = read_key(path)
         mark = extract(weights, secret, bits)
-        registered = [each for each in known if each.key == key_digest(secret)]
+        registered = [each for each in entries if each.key == key_digest(secret)]
         first = first_claim([each for each in registered if each.role == "owner"])
-        found = mark.p_value < ALPHA
-        if found and first is not None:
+        detected = mark.p_value < ALPHA
+        if detected and first is not None:
             claims.append(first)
         rows.append(
             Detection(
                 key=str(path),
-                found=found,
+                found=detected,
                 bits=mark.bit_count,
                 errors=mark.errors,
                 p_value=mark.p_value,
@@ -184,17 +184,17 @@ def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
     secret = read_key(run / MARKS_FOLDER / KEY_FILE)
     if any(each.key != key_digest(secret) for each in copies):
         raise MarkError(f"{run / MARKS_FOLDER / KEY_FILE} is not the key of the copies")
-    given = sorted({(each.height, each.name) for each in copies})
-    found: dict[int, tuple[Match, ...]] = {}
-    for height in sorted({height for height, _ in given}):
+    exported = sorted({(each.height, each.name) for each in copies})
+    matches: dict[int, tuple[Match, ...]] = {}
+    for height in sorted({height for height, _ in exported}):
         file = recorded_model(run, height).file
         if spec_of(file) != suspect.spec:
             raise MarkError(f"{model} and the models of {run} have different architectures")
         original = from_bytes(suspect.spec, file)
-        members = [name for at, name in given if at == height]
+        members = [name for at, name in exported if at == height]
         likeness = aligned(original, suspect.weights)
-        found[height] = trace(original, likeness, secret, members, len(given))
-    return found
+        matches[height] = trace(original, likeness, secret, members, len(exported))
+    return matches
 
 
 def _write(
@@ -207,11 +207,11 @@ def _write(
 ) -> None:
     """Write a model, the weights first, and its card."""
     named = {path.name: file for path, file in files.items()}
-    said = card(named, source, member, node, key, described)
-    write_new({**files, card_of(next(iter(files))): said})
+    signed_card = card(named, source, member, node, key, described)
+    write_new({**files, card_of(next(iter(files))): signed_card})
 
 
-def _member(name: str, source: RecordedModel) -> NodeId:
+def _require_member(name: str, source: RecordedModel) -> NodeId:
     """Return a member by name.
 
     Raises:

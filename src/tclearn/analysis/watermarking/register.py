@@ -69,11 +69,11 @@ def register(
     Raises:
         MarkError: The register was changed, or cannot be written.
     """
-    known, lines, last = _read(run, source)
-    if len(known) >= REGISTRATIONS_MAX:
+    earlier, lines, last = _read(run, source)
+    if len(earlier) >= REGISTRATIONS_MAX:
         raise MarkError(f"the register of {run} is full: it has {REGISTRATIONS_MAX} lines")
-    number = len(known) + 1
-    said = {
+    number = len(earlier) + 1
+    predicate = {
         "number": number,
         "previous": last.hex(),
         "role": entry.role,
@@ -81,7 +81,7 @@ def register(
         "key": entry.key,
         "height": entry.height,
     }
-    line = sign_statement(_KIND, {"model": entry.model}, said, node, key)
+    line = sign_statement(_KIND, {"model": entry.model}, predicate, node, key)
     path = run / MARKS_FOLDER / REGISTER_FILE
     try:
         path.parent.mkdir(exist_ok=True)
@@ -94,29 +94,29 @@ def register(
 def _read(run: Path, source: RecordedModel) -> tuple[tuple[Registration, ...], bytes, Digest]:
     """The registrations, their bytes, and the digest that the next entry must name."""
     path = run / MARKS_FOLDER / REGISTER_FILE
-    last, found, lines = source.chain.chain_id, list[Registration](), b""
+    last, entries, lines = source.chain.chain_id, list[Registration](), b""
     if not path.exists():
         return (), lines, last
     try:
         with open_regular(path) as file:
             while line := file.readline(STATEMENT_SIZE_MAX):
                 try:
-                    found.append(_registration(line, len(found) + 1, last, source))
+                    entries.append(_parse_registration(line, len(entries) + 1, last, source))
                 except MarkError as error:
-                    raise MarkError(f"{path}:{len(found) + 1}: {error}") from None
+                    raise MarkError(f"{path}:{len(entries) + 1}: {error}") from None
                 last, lines = sha256(line), lines + line
     except OSError as error:
         raise MarkError(f"cannot read {path}: {error.strerror}") from None
-    return tuple(found), lines, last
+    return tuple(entries), lines, last
 
 
-def _registration(
+def _parse_registration(
     line: bytes, number: int, previous: Digest, source: RecordedModel
 ) -> Registration:
-    _, subject, said = verify_statement(line, _KIND, source.keys)
-    if said.get("previous") != previous.hex() or said.get("number") != number:
+    _, subject, predicate = verify_statement(line, _KIND, source.keys)
+    if predicate.get("previous") != previous.hex() or predicate.get("number") != number:
         raise MarkError("an earlier line was changed, added or removed")
-    role, name, key, height = (said.get(each) for each in ("role", "name", "key", "height"))
+    role, name, key, height = (predicate.get(each) for each in ("role", "name", "key", "height"))
     if (
         role not in ("owner", "copy")
         or name not in source.keys

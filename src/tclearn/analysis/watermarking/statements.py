@@ -67,7 +67,7 @@ def verify_statement(
         MarkError: It is malformed, of another kind, or not signed by a member.
     """
     try:
-        payload, node, signature = _unpacked(data)
+        payload, node, signature = _unpack_envelope(data)
     except (ValueError, KeyError, TypeError, RecursionError):
         raise MarkError("expected a signed statement, found something else") from None
     if node not in keys:
@@ -83,7 +83,7 @@ def verify_statement(
     return NodeId(node), subject, predicate
 
 
-def _unpacked(data: bytes) -> tuple[bytes, str, bytes]:
+def _unpack_envelope(data: bytes) -> tuple[bytes, str, bytes]:
     """The payload, signer and signature of an envelope; raises if it is malformed."""
     envelope = json.loads(data[:STATEMENT_SIZE_MAX])
     (signed,) = envelope["signatures"]

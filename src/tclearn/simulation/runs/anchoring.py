@@ -46,15 +46,17 @@ def keep_anchor(run: Path, facts: Summary) -> Path | None:
 
     with suppress(LedgerError, OSError):
         chain_id = Digest(bytes.fromhex(facts.chain_id or ""))
-        content = format_anchor(Anchor(chain_id, tuple(_anchored(run, head_of, _last_written))))
-        for path in _places(run):
+        content = format_anchor(
+            Anchor(chain_id, tuple(_anchor_replicas(run, head_of, _last_written)))
+        )
+        for path in _candidate_paths(run):
             with suppress(FileExistsError):
                 create_file(path, content)
                 return path
     return None
 
 
-def _places(run: Path) -> Iterator[Path]:
+def _candidate_paths(run: Path) -> Iterator[Path]:
     place = run if run.name not in ("", "..") else run.resolve()
     folder = place.parent
     if folder.name == RUNS_FOLDER.name:
@@ -71,7 +73,7 @@ def anchor_of(run: Path) -> Anchor:
     Raises:
         StoreError: When there is none, or it cannot be read.
     """
-    replicas = tuple(_anchored(run, _head_at, _newest))
+    replicas = tuple(_anchor_replicas(run, _head_at, _newest))
     if not replicas:
         raise StoreError(f"{run} has no checkpoint yet, so there is nothing to anchor")
     return Anchor(_head_at(reference_of(run).directory, 0), replicas)
@@ -84,7 +86,7 @@ def _head_at(directory: Path, height: int) -> Digest:
     raise StoreError(f"{directory} has no block at height {height}")
 
 
-def _anchored(
+def _anchor_replicas(
     run: Path, head_of: Callable[[Path, int], Digest], newest: Callable[[Path], Note | None]
 ) -> Iterator[AnchoredReplica]:
     """The newest checkpoint of each replica that has one."""

@@ -32,14 +32,14 @@ def resume_points(path: Path) -> Mapping[str, Resume]:
         if report["verdict"] == Judgement.INVALID.value or report["level"] < Level.L2:
             raise StoreError(f"{path}: expected a report of level L2 or above, without findings")
         return {
-            each["node"]: Resume(each["size"], _digest(each["root"]), str(path))
+            each["node"]: Resume(each["size"], _parse_digest(each["root"]), str(path))
             for each in report["replicas"]
         }
     except (ValueError, KeyError, TypeError, RecursionError):
         raise StoreError(f"{path} is not the JSON report of an audit") from None
 
 
-def _digest(text: str) -> Digest:
+def _parse_digest(text: str) -> Digest:
     digest = bytes.fromhex(text)
     if len(digest) != DIGEST_SIZE:
         raise ValueError(text)
@@ -48,14 +48,14 @@ def _digest(text: str) -> Digest:
 
 def write_evidence(report: AuditReport, folder: Path) -> list[str]:
     """Write evidence files; an audit writes into the run only on request."""
-    found = {folder / f"{name}.cbor": each for name, each in sorted(report.evidence.items())}
+    by_path = {folder / f"{name}.cbor": each for name, each in sorted(report.evidence.items())}
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        for path, each in found.items():
+        for path, each in by_path.items():
             replace_file(path, encode_evidence(each))
     except OSError as error:
         raise StoreError(f"cannot write evidence in {folder}: {error.strerror}") from None
-    return [str(path) for path in found]
+    return [str(path) for path in by_path]
 
 
 def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
@@ -66,7 +66,7 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
     """
     if path.resolve().is_relative_to(run.resolve()):
         raise StoreError(f"{path} is inside the run: keep an anchor elsewhere, with --out")
-    earlier = _earlier(path) if renew else None
+    earlier = _read_earlier_anchor(path) if renew else None
     if earlier is None:
         check_new(path)
     report = audit_run(run, AuditOptions(anchor=earlier, anchor_source=str(path)))
@@ -81,7 +81,7 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
     return anchor
 
 
-def _earlier(path: Path) -> Anchor | None:
+def _read_earlier_anchor(path: Path) -> Anchor | None:
     """The anchor next to the run, which a newer one of the same run replaces."""
     try:
         return parse_anchor(read_regular(path, ANCHOR_SIZE_MAX))

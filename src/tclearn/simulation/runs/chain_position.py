@@ -26,8 +26,8 @@ class When:
     @classmethod
     def parse(cls, text: str) -> "When":
         """Read `7`, `2.5 s`, `round 30` or `year 3`; raise a `StoreError` for anything else."""
-        if found := _COUNTED.fullmatch(text.strip()):
-            return cls((found[1] or "height").lower(), int(found[2]))
+        if match := _COUNTED.fullmatch(text.strip()):
+            return cls((match[1] or "height").lower(), int(match[2]))
         try:
             return cls("time", parse_duration(text))
         except ScenarioError:

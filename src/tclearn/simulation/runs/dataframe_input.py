@@ -85,28 +85,34 @@ def check_of_frame(frame: pd.DataFrame, roles: Mapping[str, str]) -> DataCheck:
     original, frame = frame, with_names(frame, roles).reset_index(drop=True)
     typed = pd.DataFrame({name: _for_arrow(frame[name]) for name in frame.columns})
     table = typed_table(Path("frame"), arrow.Table.from_pandas(typed))
-    known = {role: _name(name) for role, name in roles.items()}
-    given = TableSpec(known.get("label", ""), site=known.get("site"), patient=known.get("patient"))
-    found, spec = check_of_table(table, "frame", given, fractions_of(DataSection()), "")
-    call = _call(original, spec, found.first_scenario) if found.first_scenario else ""
-    return replace(found, first_scenario=call, first_step="To learn from it:")
+    role_columns = {role: _name(name) for role, name in roles.items()}
+    declared = TableSpec(
+        role_columns.get("label", ""),
+        site=role_columns.get("site"),
+        patient=role_columns.get("patient"),
+    )
+    check, spec = check_of_table(table, "frame", declared, fractions_of(DataSection()), "")
+    call = _format_call(original, spec, check.first_scenario) if check.first_scenario else ""
+    return replace(check, first_scenario=call, first_step="To learn from it:")
 
 
-def _call(frame: pd.DataFrame, spec: TableSpec, scenario: str) -> str:
+def _format_call(frame: pd.DataFrame, spec: TableSpec, scenario: str) -> str:
     """Return the Python call that learns from a frame as a proposed scenario would."""
     dropped = [name for name in frame.columns if _name(name) in spec.drop]
     data = f"frame.drop(columns={dropped})" if dropped else "frame"
     tree = YAML(typ="safe").load(scenario)
-    said = {"hospitals": tree["hospitals"]} if tree["hospitals"] != "by-site" else {}
-    if said and spec.site:
-        said["data.partition"] = "iid"
+    overrides = {"hospitals": tree["hospitals"]} if tree["hospitals"] != "by-site" else {}
+    if overrides and spec.site:
+        overrides["data.partition"] = "iid"
     if spec.positive:
-        said["data.label"] = tree["data"]["label"]
+        overrides["data.label"] = tree["data"]["label"]
     if spec.drop_rows or any(spec.missing):
-        said["data.missing"] = tree["data"]["missing"]
+        overrides["data.missing"] = tree["data"]["missing"]
     rules = {"data.columns.limits": spec.limits, "data.columns.units": spec.units}
-    said |= {key: value for key, value in rules.items() if value}
-    settings = [f"{key}={json.dumps(value, ensure_ascii=False)}" for key, value in said.items()]
+    overrides |= {key: value for key, value in rules.items() if value}
+    settings = [
+        f"{key}={json.dumps(value, ensure_ascii=False)}" for key, value in overrides.items()
+    ]
     named = {"label": spec.label, "site": spec.site, "patient": spec.patient, "settings": settings}
     arguments = "".join(f", {key}={value!r}" for key, value in named.items() if value)
     return f'tclearn.run("fedavg", "runs/mine", data={data}{arguments})'
@@ -143,9 +149,9 @@ def with_names(frame: pd.DataFrame, roles: Mapping[str, str | None]) -> pd.DataF
     Raises:
         ScenarioError: A name occurs twice, or there is no column for a role.
     """
-    given: object = frame  # callers in notebooks are not type-checked
-    if not isinstance(given, pd.DataFrame):
-        raise ScenarioError(f"expected a pandas DataFrame, found {type(given).__name__}")
+    untyped: object = frame  # callers in notebooks are not type-checked
+    if not isinstance(untyped, pd.DataFrame):
+        raise ScenarioError(f"expected a pandas DataFrame, found {type(untyped).__name__}")
     wanted = [name for name in roles.values() if name is not None and name not in frame.columns]
     frame = frame.reset_index([name for name in frame.index.names if name in wanted])
     frame = frame.set_axis(list(map(_name, frame.columns)), axis="columns")
@@ -168,7 +174,7 @@ def _is_text(column: "pd.Series[Any]") -> bool:
     if isinstance(column.dtype, pd.CategoricalDtype) or is_numeric_dtype(column):
         return False
     if column.dtype.kind in "mM" or isinstance(column.dtype, pd.PeriodDtype):
-        raise _of_dates(str(column.name))
+        raise _dates_error(str(column.name))
     return True
 
 
@@ -182,13 +188,13 @@ def _are_numbers(name: str, words: list[str]) -> bool:
     Raises:
         ScenarioError: It holds dates.
     """
-    known = [word for word in words if not is_usual(word)]
-    if 2 * sum(map(looks_like_date, known)) > len(known):
-        raise _of_dates(name)
-    return are_measurements(known) and not any(map(_PADDED_CODE.fullmatch, known))
+    present = [word for word in words if not is_usual(word)]
+    if 2 * sum(map(looks_like_date, present)) > len(present):
+        raise _dates_error(name)
+    return are_measurements(present) and not any(map(_PADDED_CODE.fullmatch, present))
 
 
-def _of_dates(name: str) -> ScenarioError:
+def _dates_error(name: str) -> ScenarioError:
     return ScenarioError(
         f"the column '{name}' holds dates; leave it out, or turn it into numbers, such as days"
     )

@@ -45,12 +45,15 @@ def dosing_yardsticks(cohort: "Cohort", learned: Mapping[str, int]) -> DosingYar
     )
 
 
-def dosing_rows(found: DosingYardsticks) -> Iterator[tuple[str, str]]:
+def dosing_rows(baselines: DosingYardsticks) -> Iterator[tuple[str, str]]:
     """The lines of a run's summary, each under its name."""
-    yield "yardsticks", _compared(found.usual, found.best)
-    learned = f"group {found.worst_group}: {percent(found.worst_learned)}"
-    yield "worst off", f"{learned} ({_compared(found.worst_usual, found.worst_best)})"
+    yield "yardsticks", _format_baselines(baselines.usual, baselines.best)
+    learned = f"group {baselines.worst_group}: {percent(baselines.worst_learned)}"
+    yield (
+        "worst off",
+        f"{learned} ({_format_baselines(baselines.worst_usual, baselines.worst_best)})",
+    )
 
 
-def _compared(usual: int, best: int) -> str:
+def _format_baselines(usual: int, best: int) -> str:
     return f"always 2 Gy {percent(usual)}, best possible schedule {percent(best)}"

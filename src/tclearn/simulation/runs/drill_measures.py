@@ -18,7 +18,7 @@ from .recall_metrics import Drill, DrilledRecall, ReadOnlyPeriod
 from .recalls import Ancestor, Rollback, rollbacks
 
 
-def _lines(trace: Path, *events: str) -> Iterator[dict[str, Any]]:
+def _read_events(trace: Path, *events: str) -> Iterator[dict[str, Any]]:
     """Yield the trace lines of some events; the others, up to millions, are not parsed."""
     wanted = {event.encode() for event in events}
     with trace.open("rb") as file:
@@ -31,7 +31,7 @@ def read_only_periods(trace: Path) -> tuple[ReadOnlyPeriod, ...]:
     """The read-only periods of all hospitals, in the order of their start."""
     periods: list[ReadOnlyPeriod] = []
     running: dict[str, int] = {}
-    for line in _lines(trace, "read-only", "read-write", "recover"):
+    for line in _read_events(trace, "read-only", "read-write", "recover"):
         if line["event"] == "read-only":
             running[line["at"]] = len(periods)
             periods.append(ReadOnlyPeriod(line["at"], line["serves"], line["time_us"]))
@@ -47,7 +47,7 @@ def measure_drill(directory: RunDirectory, coalition: Coalition, outcome: Outcom
     )
     alarms: list[dict[str, Any]] = []
     recorded_us: dict[int, int] = {}
-    for line in _lines(directory.trace, "alarm", "append"):
+    for line in _read_events(directory.trace, "alarm", "append"):
         if line["event"] == "alarm":
             alarms.append(line)
         else:
@@ -61,7 +61,7 @@ def measure_drill(directory: RunDirectory, coalition: Coalition, outcome: Outcom
         if evidence is not None and each.accepted:
             since = (line["time_us"] for line in answered if line["height"] > each.notice.height)
             times = min(since, default=each.time_us), recorded_us[each.height]
-            recalls.append(_measured(each, evidence, directory, coalition, *times))
+            recalls.append(_measure_recall(each, evidence, directory, coalition, *times))
         rejected += evidence is not None and not each.accepted
     waiting = {line["at"] for line in alarms if not _is_rekeyed(line, outcome)}
     return Drill(tuple(recalls), rejected, tuple(sorted(waiting)))
@@ -73,7 +73,7 @@ def _is_rekeyed(alarm: dict[str, Any], outcome: Outcome) -> bool:
     return alarm["ground"] == RecallGround.LEAKED_KEY and f"replace of {alarm['at']}" in later
 
 
-def _measured(
+def _measure_recall(
     rollback: Rollback,
     evidence: RecallEvidence,
     directory: RunDirectory,

@@ -44,27 +44,27 @@ def read_table(path: Path, columns: Mapping[str, Kind]) -> pd.DataFrame:
     except OSError as error:
         raise ReportError(f"cannot read {path}: {error.strerror}") from None
     except (ValueError, csv.Error):
-        raise _damaged(path, "it is not a CSV table") from None
+        raise _damage_error(path, "it is not a CSV table") from None
     missing = [name for name in columns if name not in header]
     if missing:
         what = f"it has no column {missing[0]}; another version of tclearn may have written it"
-        raise _damaged(path, what)
+        raise _damage_error(path, what)
     short = [number for number, row in enumerate(rows, 2) if len(row) != len(header)]
     if short:
-        raise _damaged(path, f"row {short[0]} does not have {len(header)} values")
+        raise _damage_error(path, f"row {short[0]} does not have {len(header)} values")
     read = {}
     for name, kind in columns.items():
         place = header.index(name)
         try:
-            read[name] = _column([row[place] for row in rows], kind)
+            read[name] = _parse_column([row[place] for row in rows], kind)
         except (ValueError, KeyError, OverflowError):
-            raise _damaged(
+            raise _damage_error(
                 path, f"column {name} holds a value that is not of type {kind}"
             ) from None
     return pd.DataFrame(read)
 
 
-def _column(values: Sequence[str], kind: Kind) -> "pd.Series[Any]":
+def _parse_column(values: Sequence[str], kind: Kind) -> "pd.Series[Any]":
     match kind:
         case "text":
             return pd.Series([unescaped_cell(each) for each in values], dtype=object)
@@ -78,5 +78,5 @@ def _column(values: Sequence[str], kind: Kind) -> "pd.Series[Any]":
             return pd.Series(numbers, dtype="Int64" if gaps else "int64")
 
 
-def _damaged(path: Path, what: str) -> ReportError:
+def _damage_error(path: Path, what: str) -> ReportError:
     return ReportError(f"{path} is damaged: {what}")

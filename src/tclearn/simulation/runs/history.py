@@ -51,11 +51,11 @@ def replica_directory(run: Path, replica: str | None) -> Path:
         StoreError: When there is none of that name.
     """
     if replica is None:
-        found = reference_of(run)
-        if found.others:
-            shown = f"showing {found.directory.name}; see tclearn audit"
-            say(f"{', '.join(found.others)} begin with another genesis; {shown}")
-        return found.directory
+        reference = reference_of(run)
+        if reference.others:
+            advice = f"showing {reference.directory.name}; see tclearn audit"
+            say(f"{', '.join(reference.others)} begin with another genesis; {advice}")
+        return reference.directory
     directories = {each.name: each for each in replica_directories(run)}
     if replica not in directories:
         raise StoreError(f"{run} has no replica {replica!r}; it has {', '.join(directories)}")
@@ -125,14 +125,14 @@ def model_at(directory: Path, when: str) -> ModelAt:
     Raises:
         StoreError: The replica cannot be read, or ends earlier.
     """
-    asked = When.parse(when)
+    position = When.parse(when)
     then, last = None, None
     authors: dict[int, tuple[NodeId, ...]] = {}
     for step in walk(directory):
         if isinstance(step, Broken):
             raise StoreError(f"{directory}: {step.violation}; see tclearn audit")
         core, last = step.block.core, step.after
-        if asked.includes(last):
+        if position.includes(last):
             then = last
         if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate):
             authors[core.height] = tuple(each.author for each in core.body.updates)
@@ -145,7 +145,7 @@ def model_at(directory: Path, when: str) -> ModelAt:
             authors = {at: by for at, by in authors.items() if at <= back_to}
     if last is None or then is None:
         raise StoreError(f"{directory} contains no block")
-    asked.check_reached(last, directory)
+    position.check_reached(last, directory)
     return ModelAt(then.models[-1], then, None, ())
 
 
@@ -188,4 +188,4 @@ def rated_models(directory: Path) -> Iterator[Rated]:
                 ratings.setdefault(named, {})[expert] = rating
             case _:
                 pass
-    return (Rated(*models[name], said) for name, said in ratings.items())
+    return (Rated(*models[name], by_expert) for name, by_expert in ratings.items())

@@ -66,14 +66,14 @@ def rebuild(run: Path, genesis: Genesis, data: Path | None) -> RunInputs | tuple
             of the genesis.
         ScenarioError: The data that the user named are others.
     """
-    scenario = _scenario(run)
+    scenario = _read_scenario(run)
     _check_comparable(genesis, provenance())
     try:
         stated = scenario_digest(scenario)
         if stated != genesis.scenario:
             expected = f"the scenario of digest {genesis.scenario.hex()} that the genesis names"
-            found_there = f"one of {stated.hex()}, with the files that it names"
-            return (Violation(SCENARIO_DIFFERS, expected, found_there),)
+            actual = f"one of {stated.hex()}, with the files that it names"
+            return (Violation(SCENARIO_DIFFERS, expected, actual),)
     except ScenarioError as error:
         raise IncomparableError(f"a file of the scenario cannot be read: {error}") from None
     scenario = _with_files(run, scenario, data)
@@ -97,18 +97,22 @@ def _salt_secrets(run: Path, scenario: Scenario) -> Mapping[NodeId, SaltSecrets]
 def _differences(coalition: Coalition, genesis: Genesis) -> Iterator[Violation]:
     """Yield what the genesis says of data and first model that founding again does not give."""
     rebuilt = chain.start(coalition.genesis, coalition.chain_id).genesis
-    ours, recorded = _data_of(rebuilt), _data_of(genesis)
+    ours, recorded = _data_commitments(rebuilt), _data_commitments(genesis)
     for what in sorted(ours.keys() | recorded.keys()):
         expected, stated = ours.get(what), recorded.get(what)
         if expected != stated:
-            yield Violation("DATA_DIFFERS", _data(what, expected), _data(what, stated))
+            yield Violation(
+                "DATA_DIFFERS", _describe_data(what, expected), _describe_data(what, stated)
+            )
     if ours == recorded and rebuilt.data.blocks != genesis.data.blocks:
         yield Violation("DATA_DIFFERS", "the first blocks of these data", "others")
     if rebuilt.model != genesis.model:
-        yield Violation("MODEL_DIFFERS", _model(rebuilt.model), _model(genesis.model))
+        yield Violation(
+            "MODEL_DIFFERS", _describe_model(rebuilt.model), _describe_model(genesis.model)
+        )
 
 
-def _scenario(run: Path) -> Scenario:
+def _read_scenario(run: Path) -> Scenario:
     if not (run / SCENARIO_FILE).is_file():
         raise IncomparableError(f"the run has no {SCENARIO_FILE}")
     try:
@@ -154,16 +158,16 @@ def _with_files(run: Path, scenario: Scenario, data: Path | None) -> Scenario:
     return there
 
 
-def _data_of(genesis: Genesis) -> dict[str, Digest]:
+def _data_commitments(genesis: Genesis) -> dict[str, Digest]:
     """The commitments to data, by what they are of."""
     train = {f"training samples of {each.node}": each.train for each in genesis.data.hospitals}
     local = {f"L of {each.node}": each.local for each in genesis.data.hospitals}
     return {"G": genesis.data.global_set, **train, **local}
 
 
-def _data(what: str, commitment: Digest | None) -> str:
+def _describe_data(what: str, commitment: Digest | None) -> str:
     return f"no {what}" if commitment is None else f"{what} of digest {commitment.hex()}"
 
 
-def _model(model: ModelFile) -> str:
+def _describe_model(model: ModelFile) -> str:
     return f"a first model of tensors {model.tensors.hex()} in a file of {model.file.hex()}"

@@ -54,20 +54,20 @@ def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
         StoreError: There is no ledger.
     """
     replica = undisputed_replica(run)
-    found: ChainState | None = None
+    state: ChainState | None = None
     accepted = 0
     for step in walk(replica):
         if isinstance(step, Broken):
             raise ReportError(f"{replica}: {step.violation}; see tclearn audit {run}")
         if height is not None and step.after.height > height:
             break
-        if found is not None and step.after.model != found.model:
+        if state is not None and step.after.model != state.model:
             accepted = step.after.height
-        found = step.after
-    if found is None or (height is not None and found.height < height):
-        reached = "is empty" if found is None else f"ends at height {found.height}"
+        state = step.after
+    if state is None or (height is not None and state.height < height):
+        reached = "is empty" if state is None else f"ends at height {state.height}"
         raise ReportError(f"{replica} {reached}; give a height that it has")
-    return RecordedModel(BlobStore(run / BLOBS_FOLDER).get(found.model.file), accepted, found)
+    return RecordedModel(BlobStore(run / BLOBS_FOLDER).get(state.model.file), accepted, state)
 
 
 def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "Prepared":

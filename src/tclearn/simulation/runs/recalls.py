@@ -99,14 +99,14 @@ def rollbacks(replica: Path) -> Iterator[Rollback]:
                 )
                 lineage.append(model)
             case _, RollBackNotice() as notice if step.before is not None:
-                found = _rollback(notice, step.block, step.before, after, lineage)
-                lineage = list(found.kept)
-                yield found
+                rollback = _build_rollback(notice, step.block, step.before, after, lineage)
+                lineage = list(rollback.kept)
+                yield rollback
             case _:
                 pass
 
 
-def _rollback(
+def _build_rollback(
     notice: RollBackNotice,
     block: Block,
     before: ChainState,
@@ -124,7 +124,7 @@ def _rollback(
         height=core.height,
         time_us=core.time_us,
         accepted=accepted,
-        votes=_votes(block),
+        votes=_group_votes(block),
         models=(before.model, after.model),
         kept=tuple(lineage[: len(lineage) - len(withdrawn)]),
         withdrawn=withdrawn,
@@ -136,10 +136,10 @@ def _rollback(
     )
 
 
-def _votes(block: Block) -> dict[str, tuple[NodeId, ...]]:
-    found: dict[str, tuple[NodeId, ...]] = {}
+def _group_votes(block: Block) -> dict[str, tuple[NodeId, ...]]:
+    by_basis: dict[str, tuple[NodeId, ...]] = {}
     for verdict in sorted(block.seal.verdicts, key=lambda each: natural(each.node)):
         basis = next((name for name, _ in verdict.scores if name in (CHECKED, TRUSTED)), "for")
         basis = basis if verdict.accept else "against"
-        found[basis] = (*found.get(basis, ()), verdict.node)
-    return found
+        by_basis[basis] = (*by_basis.get(basis, ()), verdict.node)
+    return by_basis

@@ -45,10 +45,10 @@ def packed(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, bytes]]:
     for path, file in files_of(scenario):
         section = at(tree, path[:-1])
         if is_data(path):
-            site, found = site_of(path), file_digest(file).hex()
-            section[path[-1]] = _from(run, file)
+            site, sha256 = site_of(path), file_digest(file).hex()
+            section[path[-1]] = _relative_path(run, file)
             digests = tree["data"].setdefault("sha256", {}) if site else tree["data"]
-            digests[site or "sha256"] = found
+            digests[site or "sha256"] = sha256
         else:
             copy = content(file, FILE_SIZE_MAX)
             name, (_, meant) = _free_name(file.name, copy, files), file_part(section[path[-1]])
@@ -116,8 +116,8 @@ def _format_1_settings(scenario: Scenario, inputs: Path) -> list[str]:
     return ["data.test_fraction=0 %", *settings]
 
 
-def with_data(scenario: Scenario, run: Path, given: Path | None) -> Scenario | None:
-    """Find a run's data by digest, also at `given`, next to the run, or in the working folder.
+def with_data(scenario: Scenario, run: Path, data_path: Path | None) -> Scenario | None:
+    """Find a run's data by digest, also at `data_path`, next to the run, or in the working folder.
 
     Returns:
         The scenario with the place of the file, or None if it was not found.
@@ -127,43 +127,45 @@ def with_data(scenario: Scenario, run: Path, given: Path | None) -> Scenario | N
     """
     data = scenario.data
     if not data.digests:
-        if given is not None:
+        if data_path is not None:
             raise ScenarioError(f"--data: the run trained on {data.source}, not on a file")
         return scenario
-    found = {}
+    locations = {}
     for site, wanted in data.digests.items():
-        there = _found(data.files[site], wanted, run, given)
-        if there is None:
+        location = _locate_file(data.files[site], wanted, run, data_path)
+        if location is None:
             return None
-        found[site] = there.absolute()
-    return scenario.model_copy(update={"data": data.moved(found)})
+        locations[site] = location.absolute()
+    return scenario.model_copy(update={"data": data.moved(locations)})
 
 
-def _found(file: Path, wanted: str, run: Path, given: Path | None) -> Path | None:
+def _locate_file(file: Path, wanted: str, run: Path, data_path: Path | None) -> Path | None:
     """Find one file by its digest; where the user names a folder, in there.
 
     Raises:
         ScenarioError: The user gave another file.
     """
-    if given is None:
-        return next((each for each in _places(file, run) if _digest_of(each) == wanted), None)
-    there = given / file.name if given.is_dir() else given
-    digest = _digest_of(there)
+    if data_path is None:
+        return next(
+            (each for each in _candidate_paths(file, run) if _hash_file(each) == wanted), None
+        )
+    location = data_path / file.name if data_path.is_dir() else data_path
+    digest = _hash_file(location)
     if digest == wanted:
-        return there
+        return location
     raise ScenarioError(
-        f"--data: {there} is not the training data of the run: expected a file of SHA-256 "
+        f"--data: {location} is not the training data of the run: expected a file of SHA-256 "
         f"{wanted}, found {digest or 'nothing that can be read'}"
     )
 
 
-def _places(file: Path, run: Path) -> Iterator[Path]:
+def _candidate_paths(file: Path, run: Path) -> Iterator[Path]:
     yield file
     yield run.absolute().parent / file.name
     yield Path(file.name)
 
 
-def _digest_of(file: Path) -> str | None:
+def _hash_file(file: Path) -> str | None:
     """SHA-256 of a file; None where it cannot be read or is larger than data can be."""
     with suppress(OSError, BlobError):
         if file.stat().st_size <= FILE_SIZE_MAX:
@@ -171,7 +173,7 @@ def _digest_of(file: Path) -> str | None:
     return None
 
 
-def _from(run: Path, file: Path) -> str:
+def _relative_path(run: Path, file: Path) -> str:
     """The way from a run to a file; links are followed, as the system does on the way up."""
     folder = os.path.relpath(os.path.realpath(file.parent), os.path.realpath(run))
     return str(Path(folder) / file.name)

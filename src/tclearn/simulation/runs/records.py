@@ -50,21 +50,21 @@ class RecordsResult:
     unlearning: tuple[UnlearningCost, ...]
 
 
-def record_rows(found: RecordsResult) -> Iterator[tuple[str, str]]:
+def record_rows(result: RecordsResult) -> Iterator[tuple[str, str]]:
     """The lines of a run's summary, each under its name."""
-    for last in found.years[-1:]:
+    for last in result.years[-1:]:
         scores = f"{percent(last.coalition)} on T in year {last.year}"
         yield "arrivals", f"{scores}; {percent(last.first_data)} with the first block only"
-    if found.withdrawn:
-        yield "withdrawn", f"up to {found.withdrawn} patients (rounded up to tens)"
-    for each in found.unlearning:
-        yield "unlearning", _cost(each)
-    if found.not_unlearned:
-        where = ", ".join(found.not_unlearned)
+    if result.withdrawn:
+        yield "withdrawn", f"up to {result.withdrawn} patients (rounded up to tens)"
+    for each in result.unlearning:
+        yield "unlearning", _describe_cost(each)
+    if result.not_unlearned:
+        where = ", ".join(result.not_unlearned)
         yield "not unlearned", f"the model keeps what it learned before withdrawals at {where}"
 
 
-def _cost(cost: UnlearningCost) -> str:
+def _describe_cost(cost: UnlearningCost) -> str:
     target = f"round {cost.back_to}" if cost.back_to else "the beginning"
     lost = f"{cost.hospital} went back {plural(cost.round - cost.back_to, 'round')} to {target}"
     if cost.score_before is None:
@@ -76,7 +76,7 @@ def _cost(cost: UnlearningCost) -> str:
     return f"{scores}, within one point again after {took}"
 
 
-def years_table(found: RecordsResult) -> Table:
+def years_table(result: RecordsResult) -> Table:
     """The scores year by year."""
     rows = [
         (
@@ -86,7 +86,7 @@ def years_table(found: RecordsResult) -> Table:
             percent(each.coalition),
             percent(each.first_data),
         )
-        for each in found.years
+        for each in result.years
     ]
     columns = ("year", "round", "training rows", "on T", "first block only")
     return Table(columns, rows, key="years")

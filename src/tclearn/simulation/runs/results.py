@@ -59,7 +59,7 @@ class RunResult(Displayable):
         """The signal that interrupted it, as far as this process knows."""
         self.anchor = anchor
         """Where it left its anchor, as far as this process knows."""
-        self._scenario = scenario
+        self._read_scenario = scenario
         self._tables: dict[str, pd.DataFrame] = {}
 
     def parts(self) -> list[Part]:
@@ -73,9 +73,9 @@ class RunResult(Displayable):
         Raises:
             ReportError: The file of the run is damaged.
         """
-        if self._scenario is None:
-            self._scenario = _scenario(self.path)
-        return self._scenario
+        if self._read_scenario is None:
+            self._read_scenario = _read_scenario(self.path)
+        return self._read_scenario
 
     @property
     def status(self) -> str:
@@ -164,7 +164,7 @@ class RunResult(Displayable):
                     number += 1
                     if not line.endswith(b"\n") and len(line) < LINE_SIZE_MAX:
                         return  # the run was killed as it wrote this
-                    yield _event(line, path, number)
+                    yield _parse_event(line, path, number)
         except OSError as error:
             raise ReportError(f"cannot read {path}: {error.strerror}") from None
 
@@ -195,10 +195,10 @@ def load_run(directory: str | Path) -> RunResult:
     """
     path = Path(directory)
     stated = read_stated(path)
-    return RunResult(path, stated, summary_of(stated, path), _scenario(path))
+    return RunResult(path, stated, summary_of(stated, path), _read_scenario(path))
 
 
-def _scenario(run: Path) -> Scenario:
+def _read_scenario(run: Path) -> Scenario:
     if not (run / SCENARIO_FILE).is_file():
         raise ReportError(f"{run} is not a complete run: it has no {SCENARIO_FILE}")
     try:
@@ -208,11 +208,11 @@ def _scenario(run: Path) -> Scenario:
         raise ReportError(f"the scenario of the run {run} cannot be read: {first}") from None
 
 
-def _event(line: bytes, path: Path, number: int) -> dict[str, Any]:
+def _parse_event(line: bytes, path: Path, number: int) -> dict[str, Any]:
     try:
-        found = json.loads(line)
+        event = json.loads(line)
     except (ValueError, RecursionError):
-        found = None
-    if not isinstance(found, dict) or not {"time_us", "event", "at"} <= found.keys():
+        event = None
+    if not isinstance(event, dict) or not {"time_us", "event", "at"} <= event.keys():
         raise ReportError(f"{path}:{number} is damaged: it is not a trace event")
-    return found
+    return event

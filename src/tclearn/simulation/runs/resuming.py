@@ -30,18 +30,18 @@ def inputs_to_go_on(run: Path, data: Path | None) -> RunInputs:
     if not isinstance(genesis, Genesis):
         raise StoreError(f"{run} contains no genesis")
     try:
-        found = rebuild(run, genesis, data)
+        inputs = rebuild(run, genesis, data)
     except IncomparableError as error:
         raise StoreError(f"{run} cannot be resumed: {error}") from None
-    if not isinstance(found, RunInputs):
-        raise StoreError(f"{run} cannot be resumed: {found[0]}")
-    if found.scenario.ledger.barrier_every is None:
+    if not isinstance(inputs, RunInputs):
+        raise StoreError(f"{run} cannot be resumed: {inputs[0]}")
+    if inputs.scenario.ledger.barrier_every is None:
         raise StoreError(
             f"{run} cannot be resumed: its scenario has no barriers; set ledger.barrier_every to a "
             "number of blocks for runs that may be stopped"
         )
-    _check_replicas(run, {replica_name(each) for each in expanded(found.scenario).instances})
-    return found
+    _check_replicas(run, {replica_name(each) for each in expanded(inputs.scenario).instances})
+    return inputs
 
 
 def _check_replicas(run: Path, names: set[str]) -> None:

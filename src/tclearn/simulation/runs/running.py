@@ -69,19 +69,19 @@ Stopping = Callable[[], AbstractContextManager[StopSource]]
 """Entered once a run has begun to write: from then on it is asked to stop, and not just ended."""
 
 
-def _not_told(_: "RoundRow") -> None:
+def _ignore_progress(_: "RoundRow") -> None:
     """Nobody looks on."""
 
 
-class _Never:
+class _NoSignal:
     """Nothing stops the run."""
 
     def signal(self) -> None:
         """None came."""
 
 
-def _never() -> AbstractContextManager[StopSource]:
-    return nullcontext(_Never())
+def _never_stop() -> AbstractContextManager[StopSource]:
+    return nullcontext(_NoSignal())
 
 
 def check_ready(scenario: Scenario, out: Path | None) -> None:
@@ -96,9 +96,9 @@ def check_ready(scenario: Scenario, out: Path | None) -> None:
 def run(
     scenario: Scenario,
     out: Path | None = None,
-    progress: Progress = _not_told,
+    progress: Progress = _ignore_progress,
     *,
-    stopping: Stopping = _never,
+    stopping: Stopping = _never_stop,
     repeat: str | None = None,
 ) -> RunResult:
     """Run a scenario, and store its results in a new directory.
@@ -144,14 +144,14 @@ def run(
             directory.keep_private(hospital, name, content)
         for hospital, secrets in coalition.data.secrets.items() if coalition.data else ():
             directory.keep_private(hospital, SALTS_FILE, encode_salt_secrets(secrets), durable=True)
-        return _carried_out(directory, scenario, coalition, beginning, progress, stop)
+        return _execute(directory, scenario, coalition, beginning, progress, stop)
 
 
 def resume(
     out: Path,
-    progress: Progress = _not_told,
+    progress: Progress = _ignore_progress,
     *,
-    stopping: Stopping = _never,
+    stopping: Stopping = _never_stop,
     data: Path | None = None,
 ) -> RunResult:
     """Go on with a run that was stopped or killed, from its last barrier to its end.
@@ -173,21 +173,25 @@ def resume(
 
 
 def go_on(
-    out: Path, inputs: "RunInputs", progress: Progress = _not_told, *, stopping: Stopping = _never
+    out: Path,
+    inputs: "RunInputs",
+    progress: Progress = _ignore_progress,
+    *,
+    stopping: Stopping = _never_stop,
 ) -> RunResult:
     """Do the same with inputs that were read already."""
-    directory, known = RunDirectory(out), read_summary(out)
+    directory, earlier = RunDirectory(out), read_summary(out)
     with stopping() as stop:
         barrier = directory.go_back()
         shutil.rmtree(directory.metrics, ignore_errors=True)
-        resumed_at = (*(known.resumed_at or ()), barrier.height)
-        beginning = replace(known.beginning, resumed_at=resumed_at)
+        resumed_at = (*(earlier.resumed_at or ()), barrier.height)
+        beginning = replace(earlier.beginning, resumed_at=resumed_at)
         directory.write_summary(beginning.as_json())
         scenario, coalition = inputs.scenario, inputs.coalition
-        return _carried_out(directory, scenario, coalition, beginning, progress, stop, barrier)
+        return _execute(directory, scenario, coalition, beginning, progress, stop, barrier)
 
 
-def _carried_out(
+def _execute(
     directory: RunDirectory,
     scenario: Scenario,
     coalition: "Coalition",
@@ -203,13 +207,13 @@ def _carried_out(
     from .record_scores import measure_records
     from .wire_meter import meter_for
 
-    with _failure_recorded(directory, beginning):
+    with _record_failure(directory, beginning):
         meter = meter_for(scenario, coalition)
         outcome = simulate(
             scenario, coalition, directory, progress, stop.signal, follower=meter, barrier=barrier
         )
         write_tables(outcome, directory.metrics)
-        screened = _screened(scenario, coalition, outcome)
+        screened = _screen(scenario, coalition, outcome)
         summary = ended(beginning, outcome, screened)
         summary = _with_measurements(summary, scenario, coalition, outcome)
         summary = replace(summary, wire=None if meter is None else meter.counted)
@@ -224,8 +228,8 @@ def _carried_out(
         if has_ended:
             directory.forget_barriers()
     anchor = keep_anchor(directory.path, summary) if has_ended else None
-    known = directory.path, summary.as_json(), summary
-    return RunResult(*known, stopped_by=outcome.stopped_by, anchor=anchor)
+    stored = directory.path, summary.as_json(), summary
+    return RunResult(*stored, stopped_by=outcome.stopped_by, anchor=anchor)
 
 
 def _with_measurements(
@@ -250,7 +254,7 @@ def _with_measurements(
     return summary
 
 
-def _screened(scenario: Scenario, coalition: "Coalition", outcome: "Outcome") -> "Screening | None":
+def _screen(scenario: Scenario, coalition: "Coalition", outcome: "Outcome") -> "Screening | None":
     """Screen the test set with the accepted model, if the scenario asks for it."""
     if scenario.screening is None or outcome.stopped_by is not None:
         return None
@@ -261,7 +265,7 @@ def _screened(scenario: Scenario, coalition: "Coalition", outcome: "Outcome") ->
 
 
 @contextmanager
-def _failure_recorded(directory: RunDirectory, beginning: Summary) -> Iterator[None]:
+def _record_failure(directory: RunDirectory, beginning: Summary) -> Iterator[None]:
     """Write down why a run failed, and say that what it recorded before is still there."""
     failure: Exception
     try:
@@ -282,7 +286,7 @@ def _failure_recorded(directory: RunDirectory, beginning: Summary) -> Iterator[N
 
 def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" = None) -> Summary:
     """The summary of a run that has stopped."""
-    found, privacy_loss = outcome.on_test, outcome.privacy_loss
+    test_scores, privacy_loss = outcome.on_test, outcome.privacy_loss
     return replace(
         beginning,
         status=outcome.ending.value,
@@ -301,10 +305,12 @@ def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" =
         rejected=outcome.rejected_count,
         global_score=Score(outcome.first_score, outcome.final_score),
         global_loss=Loss(_finite(outcome.first_loss), _finite(outcome.final_loss)),
-        test_score=None if found is None else {"coalition": found.coalition, **found.without},
-        test_recalls=None if found is None else dict(found.recalls),
-        certified=None if found is None else _by_text(found.certified) or None,
-        trigger_success=None if found is None else found.triggered,
+        test_score=None
+        if test_scores is None
+        else {"coalition": test_scores.coalition, **test_scores.without},
+        test_recalls=None if test_scores is None else dict(test_scores.recalls),
+        certified=None if test_scores is None else _by_text(test_scores.certified) or None,
+        trigger_success=None if test_scores is None else test_scores.triggered,
         privacy=None
         if privacy_loss is None
         else PrivacySummary(

@@ -67,9 +67,9 @@ def train_and_screen(
         agreed = people.rows[stream(seed, "joined").random(len(people.rows)) < AGREE]
         write_new({joined: joined_table(dataset, agreed)}, "--join")
         more["joined"] = len(agreed)
-    found = screen_cohort(spec, weights, volunteers.features, patients, seed, advance)
+    screening = screen_cohort(spec, weights, volunteers.features, patients, seed, advance)
     with TemporaryDirectory() as folder:
         years = keep_vaults(people, Path(folder), seed)
     if years is not None:
         more["vaults"] = asdict(years)
-    return f"{people.name}, {model}", found, more
+    return f"{people.name}, {model}", screening, more

@@ -263,14 +263,14 @@ def read_stated(run: Path) -> dict[str, Any]:
         if not file.exists():
             what = "no directory" if not run.is_dir() else f"no run: it has no {SUMMARY_FILE}"
             raise ReportError(f"{run} is {what}; give the directory of a run, such as runs/NAME")
-        found = json.loads(read_regular(file, SUMMARY_SIZE_MAX))
+        stated = json.loads(read_regular(file, SUMMARY_SIZE_MAX))
     except OSError as error:
         raise ReportError(f"cannot read {file}: {error.strerror}") from None
     except (ValueError, RecursionError):
         raise ReportError(f"{file} is damaged: it is not JSON") from None
-    if not isinstance(found, dict) or not isinstance(found.get("status"), str):
+    if not isinstance(stated, dict) or not isinstance(stated.get("status"), str):
         raise ReportError(f"{file} is not the summary of a run: it has no status")
-    return found
+    return stated
 
 
 def summary_of(stated: Mapping[str, Any], run: Path) -> Summary:

@@ -35,14 +35,14 @@ _BASELINES = {
 
 def overview(run: Path, facts: Summary) -> list[Part]:
     """A run in a few lines."""
-    rows = [("status", _status(facts))]
-    rows += [(name, _judged(each)) for name, each in (facts.verdicts or {}).items()]
+    rows = [("status", _describe_status(facts))]
+    rows += [(name, _describe_invariant(each)) for name, each in (facts.verdicts or {}).items()]
     rows += measured(facts)
     rows.append(("directory", str(run)))
     return [bold(f"Run of {facts.scenario or 'a scenario'}, seed {facts.seed}"), Facts(rows)]
 
 
-def _status(facts: Summary) -> str:
+def _describe_status(facts: Summary) -> str:
     if facts.as_expected is None or facts.status in _ENDS:
         words = _ENDS.get(facts.status, facts.status)
     else:
@@ -50,7 +50,7 @@ def _status(facts: Summary) -> str:
     return f"{words}: {facts.reason}" if facts.reason else words
 
 
-def _judged(invariant: InvariantResult) -> str:
+def _describe_invariant(invariant: InvariantResult) -> str:
     if invariant.as_expected:
         return invariant.verdict
     return f"{invariant.verdict}, expected {invariant.expected}: {invariant.reason}"
@@ -64,8 +64,8 @@ def measured(facts: Summary) -> Iterator[tuple[str, str]]:
     if facts.proofs is not None:
         yield from proof_rows(facts.proofs)
     if facts.screening is not None:
-        told = f"{percent_of_one(facts.screening.same_class)} classified as in plaintext"
-        yield "screened", f"{facts.screening.patients} patients under encryption, {told}"
+        agreement = f"{percent_of_one(facts.screening.same_class)} classified as in plaintext"
+        yield "screened", f"{facts.screening.patients} patients under encryption, {agreement}"
         yield from facts.screening.diagnoses.rows() if facts.screening.diagnoses else ()
     if facts.test_score is not None:
         scores = {name: percent(score) for name, score in facts.test_score.items()}

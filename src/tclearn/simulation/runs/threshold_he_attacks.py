@@ -43,32 +43,32 @@ class _Round:
 
     def __init__(self, coalition: Coalition, norm: Norm) -> None:
         self._coalition, self._rule = coalition, norm.rule
-        self._openings = _committed_updates(coalition, norm)
-        *self._honest, own = (self._encrypted(each.payload) for each in self._openings)
+        self._openings = _commit_updates(coalition, norm)
+        *self._honest, own = (self._encrypt(each.payload) for each in self._openings)
         self.own = own
         """The encryption of the update that the cheater committed to."""
-        self.negated = self._encrypted(-self._openings[-1].payload)
+        self.negated = self._encrypt(-self._openings[-1].payload)
         """The encryption of another one."""
 
     def decrypted_updates(self, submitted: Ints) -> int:
         """How many honest updates the cheater decrypts exactly after submitting ciphertexts."""
-        key = recovered_key(*self._decryption(submitted), len(self._coalition.nodes))
+        key = recovered_key(*self._collect_shares(submitted), len(self._coalition.nodes))
         name, count = self._coalition.chain_id, 0
         for single, opening in zip(self._honest, self._openings[:-1], strict=True):
             part = threshold.partial_decryption(single, key, [key.number], 0, name, bytes(32))
-            count += np.array_equal(self._plaintext(single, [part]), opening.payload)
+            count += np.array_equal(self._decrypt(single, [part]), opening.payload)
         return count
 
     def has_valid_sum(self, submitted: Ints) -> bool:
         """Whether the decrypted sum matches the commitments; without that there is no model."""
-        total = encode_payload(self._plaintext(*self._decryption(submitted)))
+        total = encode_payload(self._decrypt(*self._collect_shares(submitted)))
         try:
             check_total(self._rule, [each.commitment for each in self._openings], total)
         except Violation:
             return False
         return True
 
-    def _decryption(self, submitted: Ints) -> tuple[Ints, list[Ints]]:
+    def _collect_shares(self, submitted: Ints) -> tuple[Ints, list[Ints]]:
         """The encrypted sum, and the decryption shares that the key holders send to the leader."""
         nodes, keys = self._coalition.nodes, self._coalition.sum_keys
         terms = tuple(
@@ -81,28 +81,28 @@ class _Round:
         request = SumRequest(
             slot=0, author=nodes[-1], attempt=0, responders=holders, terms=terms, signature=b""
         )
-        found = added_up(self._rule, terms)
-        shares = (partial_of(self._rule, request, found, keys[each]) for each in holders)
-        return found.total, [bfv.read_residues(each, found.total[:, 0].shape) for each in shares]
+        summed = added_up(self._rule, terms)
+        shares = (partial_of(self._rule, request, summed, keys[each]) for each in holders)
+        return summed.total, [bfv.read_residues(each, summed.total[:, 0].shape) for each in shares]
 
-    def _encrypted(self, payload: Ints) -> Ints:
+    def _encrypt(self, payload: Ints) -> Ints:
         node = self._coalition.nodes[-1]  # all hospitals encrypt under the same key
         sent = encrypted(self._rule, self._coalition.sum_keys[node], payload)
         return read_encrypted(self._rule, node, sent)
 
-    def _plaintext(self, ciphertexts: Ints, shares: Sequence[Ints]) -> Ints:
+    def _decrypt(self, ciphertexts: Ints, shares: Sequence[Ints]) -> Ints:
         like = self._openings[0].payload
         values = threshold.open_sum(ciphertexts, shares, packing_of(self._rule), like.size)
         return values.reshape(like.shape)
 
 
-def _committed_updates(coalition: Coalition, norm: Norm) -> list[Opening]:
+def _commit_updates(coalition: Coalition, norm: Norm) -> list[Opening]:
     """Train at every hospital, and commit to the updates."""
     plan, sets = coalition.plan, [each.train for each in coalition.cohort.shares]
     base = flatten(from_bytes(plan.model, coalition.first_model.file)).expand(len(sets), -1)
-    keys, random = np.arange(len(sets), dtype=np.uint64), stream(plan.seed, "cheats")
+    keys, rng = np.arange(len(sets), dtype=np.uint64), stream(plan.seed, "cheats")
     deltas = learn(plan.model, base, sets, keys, plan.training, plan.thresholds.score) - base
     return [
-        commit(params_of(norm.rule), norm.integers(each, random, clip=True), random.bytes(32))
+        commit(params_of(norm.rule), norm.integers(each, rng, clip=True), rng.bytes(32))
         for each in deltas
     ]

@@ -194,8 +194,8 @@ def on_the_wire(value: object) -> Value:
     if isinstance(value, Format):
         return value.number
     if is_dataclass(value) and not isinstance(value, type):
-        given = (each.name for each in fields(value) if each.init)  # the others are caches
-        parts = {name: on_the_wire(getattr(value, name)) for name in given}
+        names = (each.name for each in fields(value) if each.init)  # the others are caches
+        parts = {name: on_the_wire(getattr(value, name)) for name in names}
         return {KIND: type(value).__name__, **parts}
     if isinstance(value, Enum):
         return str(value.value)

@@ -79,18 +79,18 @@ def screen_cohort(
         SpecError: The model is too deep or too large.
     """
     scorer = scorer_of(spec, weights, volunteers)
-    form, costs, found = form_of(scorer), Costs(), list[float]()
+    form, costs, decrypted = form_of(scorer), Costs(), list[float]()
     sees: Mapping[str, tuple[str, ...]] = {}
-    chance = stream(seed, "cover")
+    rng = stream(seed, "cover")
     for record in patients.features:
-        score, held = _screened(form, scorer, record, chance, costs)
-        sees = sees or _sees(form, scorer, record, score, held)
-        found.append(score)
+        score, artefacts = _screen_patient(form, scorer, record, rng, costs)
+        sees = sees or _probe_roles(form, scorer, record, score, artefacts)
+        decrypted.append(score)
         advance()
     features, _ = as_tensors(spec, patients)
     outputs = logits(weights, features).numpy()
     both = len(set(patients.labels.tolist())) > 1
-    learned, encrypted = outputs[:, 1] - outputs[:, 0], np.array(found)
+    learned, encrypted = outputs[:, 1] - outputs[:, 0], np.array(decrypted)
     clear = scores(scorer, patients.features)
     for name, total in asdict(costs).items():
         setattr(costs, name, round(total / len(patients), 3))
@@ -121,12 +121,12 @@ def chosen(patient_count: int, count: int, seed: int) -> Rows:
     return np.sort(stream(seed, "screened").permutation(patient_count)[:count])
 
 
-def auc(found: NDArray[Any], labels: Labels) -> float:
+def auc(predicted: NDArray[Any], labels: Labels) -> float:
     """Return the area under the ROC curve; NaN if one class is missing.
 
     It is the share of pairs in which the ill has the higher score (Mann and Whitney, 1947).
     """
-    ill, well = found[labels == 1], np.sort(found[labels == 0])
+    ill, well = predicted[labels == 1], np.sort(predicted[labels == 0])
     if not len(ill) or not len(well):
         return float("nan")
     below = np.searchsorted(well, ill, "left") + np.searchsorted(well, ill, "right")
@@ -134,7 +134,7 @@ def auc(found: NDArray[Any], labels: Labels) -> float:
 
 
 @dataclass(frozen=True, slots=True)
-class _Held:
+class _Artefacts:
     """All bytes of one patient's screening, by who made them."""
 
     secret: bytes
@@ -145,9 +145,9 @@ class _Held:
     score: bytes
 
 
-def _screened(
-    form: ScorerShape, scorer: Scorer, record: Features, chance: np.random.Generator, costs: Costs
-) -> tuple[float, _Held]:
+def _screen_patient(
+    form: ScorerShape, scorer: Scorer, record: Features, rng: np.random.Generator, costs: Costs
+) -> tuple[float, _Artefacts]:
     """Screen one patient; the score, and what was made on the way."""
     with _timed(costs, "keys_ms"):
         key = CkksKey(form.parameters)
@@ -156,21 +156,21 @@ def _screened(
     with _timed(costs, "researcher_ms"):
         model = encrypt_model(form, scorer, public)
     with _timed(costs, "patient_ms"):
-        sealed = encrypt_record(form, record, key)
+        ciphertext = encrypt_record(form, record, key)
     with _timed(costs, "cloud_ms"):
-        result = screen(form, evaluator, sealed, model, chance)
+        result = screen(form, evaluator, ciphertext, model, rng)
     with _timed(costs, "patient_ms"):
         score = opened(form, key, result)
     costs.key_bytes += len(public) + evaluation.size
-    costs.record_bytes += len(sealed)
+    costs.record_bytes += len(ciphertext)
     costs.model_bytes += len(model)
     costs.score_bytes += len(result)
     keys = evaluation.relinearisation + evaluation.rotations
-    return score, _Held(key.secret(), public, keys, sealed, model, result)
+    return score, _Artefacts(key.secret(), public, keys, ciphertext, model, result)
 
 
-def _sees(
-    form: ScorerShape, scorer: Scorer, record: Features, score: float, held: _Held
+def _probe_roles(
+    form: ScorerShape, scorer: Scorer, record: Features, score: float, artefacts: _Artefacts
 ) -> Mapping[str, tuple[str, ...]]:
     """The values that each role can read from the bytes that it has made or received."""
     truths = {
@@ -179,13 +179,13 @@ def _sees(
         "score": np.array([score / form.scale]),
     }
     record_clear, model_clear = truths["record"].tobytes(), truths["model"].tobytes()
-    patient = (held.secret, record_clear, held.score)
-    cloud = (held.evaluation, held.record, held.model, held.score)
+    patient = (artefacts.secret, record_clear, artefacts.score)
+    cloud = (artefacts.evaluation, artefacts.record, artefacts.model, artefacts.score)
     roles = {
         "patient": patient,
-        "researcher": (held.public, model_clear),
+        "researcher": (artefacts.public, model_clear),
         "cloud": cloud,
-        "cloud and researcher": (*cloud, held.public, model_clear),
+        "cloud and researcher": (*cloud, artefacts.public, model_clear),
         "cloud and patient": (*cloud, *patient),
     }
     return {

@@ -71,22 +71,22 @@ def keep_vaults(
     chosen = names[counts > 1][:PERSONS]
     if not len(chosen):
         return None
-    models = [_model_of(people, year, seed) for year in range(int(counts.max()))]
-    kept = []
+    models = [_train_model(people, year, seed) for year in range(int(counts.max()))]
+    histories = []
     for person in chosen:
         visits = people.screened.features[people.persons == person]
-        kept.append(_keep(visits, models, directory / str(person)))
+        histories.append(_keep_vault(visits, models, directory / str(person)))
         advance()
-    years = [year for each in kept for year in each.years]
-    found = np.concatenate([year.found for year in years])
+    years = [year for each in histories for year in each.years]
+    decrypted = np.concatenate([year.decrypted for year in years])
     clear = np.concatenate([year.clear for year in years])
-    first = kept[0]
+    first = histories[0]
     return Years(
-        persons=len(kept),
+        persons=len(histories),
         models=len(models),
-        results=len(found),
-        same_class=float(np.mean((found > 0) == (clear > 0))),
-        worst_error=float(np.abs(found - clear).max()),
+        results=len(decrypted),
+        same_class=float(np.mean((decrypted > 0) == (clear > 0))),
+        worst_error=float(np.abs(decrypted - clear).max()),
         screening_ms=round(sum(year.spent_ms for year in years) / len(years), 1),
         visit_bytes=first.vault.path_of(1).stat().st_size,
         model_bytes=len(to_bytes(years[0].model)),
@@ -102,7 +102,7 @@ class _Year:
 
     model: ModelFile
     result: ResultFile
-    found: Floats
+    decrypted: Floats
     """The opened scores."""
     clear: Floats
     """The same in plaintext."""
@@ -111,7 +111,7 @@ class _Year:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Kept:
+class _VaultHistory:
     """The vault of one person after all visits."""
 
     vault: Vault
@@ -120,7 +120,7 @@ class _Kept:
     years: tuple[_Year, ...]
 
 
-def _keep(visits: Features, models: Sequence[Scorer], folder: Path) -> _Kept:
+def _keep_vault(visits: Features, models: Sequence[Scorer], folder: Path) -> _VaultHistory:
     key = folder.with_suffix(".key")
     vault = create_vault(folder, key)
     owner, public = VaultOwner(key), vault.public_key
@@ -132,9 +132,9 @@ def _keep(visits: Features, models: Sequence[Scorer], folder: Path) -> _Kept:
         began = time.process_time()
         result = vault.screen(model)
         spent_ms = 1000 * (time.process_time() - began)
-        found, clear = np.array(owner.log_odds(result)), scores(scorer, visits[: number + 1])
-        years.append(_Year(model, result, found, clear, spent_ms))
-    return _Kept(vault, key, visits, tuple(years))
+        decrypted, clear = np.array(owner.log_odds(result)), scores(scorer, visits[: number + 1])
+        years.append(_Year(model, result, decrypted, clear, spent_ms))
+    return _VaultHistory(vault, key, visits, tuple(years))
 
 
 def _terms(numbers: Floats) -> dict[Term, float]:
@@ -143,29 +143,31 @@ def _terms(numbers: Floats) -> dict[Term, float]:
     return {ONE: constant} | {Term("value", str(at)): each for at, each in enumerate(features)}
 
 
-def _cloud_reads(kept: _Kept, model: Scorer) -> frozenset[str]:
+def _cloud_reads(history: _VaultHistory, model: Scorer) -> frozenset[str]:
     """The values that show in all that the cloud has received or computed for one person."""
-    last, public = kept.years[-1], kept.vault.public_key
-    held = [public.encryption, public.relinearisation, last.result.scores]
-    held += dict(last.model.weights).values()
-    held += [piece for visit in kept.vault.visits() for _, piece in visit.terms]
-    value, weight = plaintexts(with_one(kept.visits)[0, 0], model.plus[0, 0])
+    last, public = history.years[-1], history.vault.public_key
+    cloud_bytes = [public.encryption, public.relinearisation, last.result.scores]
+    cloud_bytes += dict(last.model.weights).values()
+    cloud_bytes += [piece for visit in history.vault.visits() for _, piece in visit.terms]
+    value, weight = plaintexts(with_one(history.visits)[0, 0], model.plus[0, 0])
     truths = {"record": np.array([value]), "model": np.array([weight]), "score": last.clear}
-    return readable(PARAMETERS, held, truths)
+    return readable(PARAMETERS, cloud_bytes, truths)
 
 
-def _opens(kept: _Kept, key: CkksKey) -> bool:
+def _opens(history: _VaultHistory, key: CkksKey) -> bool:
     """Whether a key opens the last result."""
-    last = kept.years[-1]
+    last = history.years[-1]
     return bool(
-        np.allclose(key.decrypt(last.result.scores)[: len(last.found)], last.found, atol=0.01)
+        np.allclose(
+            key.decrypt(last.result.scores)[: len(last.decrypted)], last.decrypted, atol=0.01
+        )
     )
 
 
-def _model_of(people: People, year: int, seed: int) -> Scorer:
+def _train_model(people: People, year: int, seed: int) -> Scorer:
     """The model of a year: it has learned from the visits of volunteers up to then."""
-    known = people.volunteer_visits <= year
-    samples = Samples(people.volunteers.features[known], people.volunteers.labels[known])
+    so_far = people.volunteer_visits <= year
+    samples = Samples(people.volunteers.features[so_far], people.volunteers.labels[so_far])
     spec = ModelSpec("logistic", samples.features.shape[1], 2)
     weights = train(spec, initial_weights(spec, seed), samples, TRAINING, seed + year)
     return scorer_of(spec, weights, samples.features)

@@ -33,14 +33,14 @@ _SAMPLING_WORK: Final = 1000
 """Runs that sample the messages of a user's protocol, times the square of the hospitals."""
 
 
-def draw_setup(hospital_count: int, faulty: int, chance: Random) -> Setup:
+def draw_setup(hospital_count: int, faulty: int, rng: Random) -> Setup:
     """Draw the leader, the liars, and each honest hospital's first value or verdict."""
-    leader = chance.randrange(hospital_count)
-    letters = ACCEPTS * 2 + REJECTS if chance.random() < 0.3 else "AB"
-    roles = chance.choices(letters, k=hospital_count)
+    leader = rng.randrange(hospital_count)
+    letters = ACCEPTS * 2 + REJECTS if rng.random() < 0.3 else "AB"
+    roles = rng.choices(letters, k=hospital_count)
     # Liars do most harm as the leaders of the first rounds.
-    among = min(hospital_count, faulty + 2) if chance.random() < 0.5 else hospital_count
-    for turn in chance.sample(range(among), faulty):
+    among = min(hospital_count, faulty + 2) if rng.random() < 0.5 else hospital_count
+    for turn in rng.sample(range(among), faulty):
         roles[(leader + turn) % hospital_count] = LIAR
     return Setup(leader, "".join(roles))
 
@@ -78,12 +78,12 @@ class _Tactics:
 class Episode:
     """One episode of an attack on a run."""
 
-    def __init__(self, run: Execution, chance: Random) -> None:
+    def __init__(self, run: Execution, rng: Random) -> None:
         self._run = run
-        self._chance = chance
-        self._focused = self._odds(0.5)
+        self._rng = rng
+        self._focused = self._flip_coin(0.5)
         self._tactics = self._draw_tactics()
-        self._told: set[Move] = set()
+        self._lies_sent: set[Move] = set()
         self._waiting: dict[int, int] = {}
         """Hospitals that answered a timeout with a new timer only, by their statements so far."""
         self._lies: dict[tuple[int, Digest], list[int]] = {}
@@ -94,12 +94,10 @@ class Episode:
         self._prepare(group)
         stops_at_decision = not run.decisions
         # A decision may be several rounds away, above all a second one.
-        persists = self._focused and self._odds(0.3 if stops_at_decision else 0.7)
-        for left in reversed(
-            range(_EXCHANGES_MAX if persists else self._chance.choice(_EXCHANGES))
-        ):
-            self._chance.shuffle(group)
-            reached = group if left else group[: self._chance.randint(1, len(group))]
+        persists = self._focused and self._flip_coin(0.3 if stops_at_decision else 0.7)
+        for left in reversed(range(_EXCHANGES_MAX if persists else self._rng.choice(_EXCHANGES))):
+            self._rng.shuffle(group)
+            reached = group if left else group[: self._rng.randint(1, len(group))]
             reacted = False
             for move in [move for receiver in reached for move in self._exchange(receiver)]:
                 if run.apply(move):
@@ -109,69 +107,69 @@ class Episode:
             if run.over or all(run.replicas[index].decided for index in group):
                 return
             if not reacted:
-                if not persists and self._odds(0.2):
+                if not persists and self._flip_coin(0.2):
                     return
                 self._lies.clear()
                 self._time_out(group)
 
-    def _odds(self, probability: float) -> bool:
-        return self._chance.random() < probability
+    def _flip_coin(self, probability: float) -> bool:
+        return self._rng.random() < probability
 
     def _draw_tactics(self) -> _Tactics:
-        targets, chance = self._draw_targets(), self._chance
+        targets, rng = self._draw_targets(), self._rng
         if self._focused:
-            late, recalls, echoes = map(self._odds, (0.3, 0.3, 0.7))
+            late, recalls, echoes = map(self._flip_coin, (0.3, 0.3, 0.7))
             return _Tactics(targets, late=late, recalls=recalls, echoes=echoes)
         return _Tactics(
             targets=targets,
-            isolates=self._odds(0.5),
-            censors=self._odds(0.4),
-            late=self._odds(0.4),
-            early=self._odds(0.2),
-            shuffles=self._odds(0.5),
-            delay=chance.choice((0, 0, 0.3)),
-            echoes=self._odds(0.5),
-            recants=self._odds(0.3),
-            lying=chance.choice((0, 0.5, 1, 1)),
-            noise=chance.choice((0, 0.5)),
+            isolates=self._flip_coin(0.5),
+            censors=self._flip_coin(0.4),
+            late=self._flip_coin(0.4),
+            early=self._flip_coin(0.2),
+            shuffles=self._flip_coin(0.5),
+            delay=rng.choice((0, 0, 0.3)),
+            echoes=self._flip_coin(0.5),
+            recants=self._flip_coin(0.3),
+            lying=rng.choice((0, 0.5, 1, 1)),
+            noise=rng.choice((0, 0.5)),
         )
 
     def _draw_targets(self) -> dict[int, Digest]:
-        run, chance = self._run, self._chance
-        order = chance.sample(list(run.replicas), len(run.replicas))
-        if self._odds(0.15):
+        run, rng = self._run, self._rng
+        order = rng.sample(list(run.replicas), len(run.replicas))
+        if self._flip_coin(0.15):
             order.sort(key=lambda index: len(run.replicas[index].signed))
-        if self._focused or self._odds(0.6):
+        if self._focused or self._flip_coin(0.6):
             order.sort(key=lambda index: run.replicas[index].decided is not None)
         names = [run.replicas[index].hospital for index in order]
         quorum = max(1, run.liars.quorum_with(names, names[0]))
-        size = chance.choice((quorum, len(order), chance.randint(1, len(order))))
+        size = rng.choice((quorum, len(order), rng.randint(1, len(order))))
         size = quorum if self._focused else size
         *usual, unjustified = value_digests()
         values = [each for each in usual if each not in run.decisions[:1]]
-        if self._odds(0.85 if size <= quorum else 0.5):
-            values = [unjustified if self._odds(0.05) else chance.choice(values)]
-        return {index: chance.choice(values) for index in order[:size]}
+        if self._flip_coin(0.85 if size <= quorum else 0.5):
+            values = [unjustified if self._flip_coin(0.05) else rng.choice(values)]
+        return {index: rng.choice(values) for index in order[:size]}
 
     def _prepare(self, group: list[int]) -> None:
         """Begin with a restart, newly justified values or timeouts, or with none of them."""
         run, opening = self._run, not self._run.moves
         # A user's protocol need not handle `Recall`.
-        if self._odds(0.03) and not is_own(run.testbed.system.protocol):
+        if self._flip_coin(0.03) and not is_own(run.testbed.system.protocol):
             run.apply(Move(group[0], Action.RESTART))
-        if self._focused or self._odds(0.6):
+        if self._focused or self._flip_coin(0.6):
             for index in group:
-                for number in self._chance.sample((0, 1), 2):
+                for number in self._rng.sample((0, 1), 2):
                     run.apply(Move(index, Action.JUSTIFY, number=number))
-        if self._odds(0.1 if opening else 0.5):
-            self._time_out(group if self._odds(0.7) else list(run.replicas))
+        if self._flip_coin(0.1 if opening else 0.5):
+            self._time_out(group if self._flip_coin(0.7) else list(run.replicas))
 
     def _time_out(self, group: list[int]) -> None:
         """Let timers expire: of the hospitals that are behind, or else of all."""
         replicas = self._run.replicas
         top = max(replicas[index].round for index in group)
         behind = [i for i in group if replicas[i].round < top and replicas[i].timers]
-        for index in behind if behind and self._odds(0.8) else group:
+        for index in behind if behind and self._flip_coin(0.8) else group:
             for _ in range(_STALE_TIMERS_MAX):
                 running = len(replicas[index].timers)
                 if self._run.apply(Move(index, Action.TIMEOUT)):
@@ -181,29 +179,29 @@ class Episode:
                     break
 
     def _exchange(self, receiver: int) -> list[Move]:
-        lies = [each for each in self._lies_to(receiver) if each not in self._told]
-        self._told.update(lies)
-        moves = [*lies, *self._deliveries(receiver)]
-        if self._odds(self._tactics.noise):
-            moves += self._noise(receiver)
+        lies = [each for each in self._lies_to(receiver) if each not in self._lies_sent]
+        self._lies_sent.update(lies)
+        moves = [*lies, *self._draw_deliveries(receiver)]
+        if self._flip_coin(self._tactics.noise):
+            moves += self._draw_noise(receiver)
         if self._tactics.shuffles:
-            self._chance.shuffle(moves)
+            self._rng.shuffle(moves)
         return moves
 
-    def _deliveries(self, receiver: int) -> Iterator[Move]:
+    def _draw_deliveries(self, receiver: int) -> Iterator[Move]:
         tactics = self._tactics
         target = tactics.targets[receiver]
         current = self._run.replicas[receiver].round
         oldest = 0 if tactics.late else current
         for move, features in self._run.pending[receiver].items():
-            held = (
+            withheld = (
                 move.round < oldest
                 or (tactics.isolates and move.sender not in tactics.targets)
                 or (tactics.censors and features.values and target not in features.values)
-                or self._odds(tactics.delay)
+                or self._flip_coin(tactics.delay)
             )
             recalled = tactics.recalls and move.round < current and features.values == {target}
-            if recalled or not held:
+            if recalled or not withheld:
                 yield move
 
     def _lies_to(self, receiver: int) -> Iterator[Move]:
@@ -240,21 +238,21 @@ class Episode:
         """At most one lie of each kind."""
         lies = self._run.lies
         for kind, numbers in lies.supporting(current, target).items():
-            if self._odds(self._tactics.lying * _FINAL_KINDS.get(kind, 1)):
-                number = numbers[0] if self._odds(0.35) else self._chance.choice(numbers)
+            if self._flip_coin(self._tactics.lying * _FINAL_KINDS.get(kind, 1)):
+                number = numbers[0] if self._flip_coin(0.35) else self._rng.choice(numbers)
                 abstains = not values_of(lies.of_round(current)[number].statement)
                 yield numbers[0] if abstains and self._focused else number
 
-    def _noise(self, receiver: int) -> Iterator[Move]:
+    def _draw_noise(self, receiver: int) -> Iterator[Move]:
         """Any lie of an earlier or a later round, and a duplicate or copy of any message."""
-        run, chance = self._run, self._chance
-        current = chance.randint(0, run.replicas[receiver].round + 2)
+        run, rng = self._run, self._rng
+        current = rng.randint(0, run.replicas[receiver].round + 2)
         if lies := run.lies.of_round(current):
-            yield Move(receiver, Action.LIE, 0, current, chance.randrange(len(lies)))
-        sender = chance.choice(list(run.replicas))
+            yield Move(receiver, Action.LIE, 0, current, rng.randrange(len(lies)))
+        sender = rng.choice(list(run.replicas))
         if sender != receiver and run.replicas[sender].sent:
-            features, number, _ = chance.choice(run.replicas[sender].sent)
-            action = chance.choice((Action.HEAR, Action.ECHO, Action.FLIP))
+            features, number, _ = rng.choice(run.replicas[sender].sent)
+            action = rng.choice((Action.HEAR, Action.ECHO, Action.FLIP))
             yield Move(receiver, action, sender, features.round, number)
 
 
@@ -267,12 +265,12 @@ def prepare_testbed(system: System, *, live: bool = False) -> Testbed:
 def _sample_messages(system: System) -> list[OwnStatement]:
     """The messages that a user's protocol sends in some runs without liars."""
     testbed, count = Testbed(system), len(system.hospitals)
-    chance = Random(0)  # noqa: S311 (no secret; fixed, so that ids do not depend on the seed)
+    rng = Random(0)  # noqa: S311 (no secret; fixed, so that ids do not depend on the seed)
     with suppress(OwnCodeError):  # the search meets it again, and reports it with a schedule
         for _ in range(max(2, _SAMPLING_WORK // count**2)):
-            run = execute(testbed, Schedule(draw_setup(count, 0, chance)))
+            run = execute(testbed, Schedule(draw_setup(count, 0, rng)))
             for _ in range(3):
-                Episode(run, chance).play()
+                Episode(run, rng).play()
             run.heal()
     samples = [each for each in testbed.table if isinstance(each, OwnStatement)]
     samples.sort(key=lambda each: (each.round, each.value is None))

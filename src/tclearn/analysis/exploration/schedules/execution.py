@@ -63,7 +63,7 @@ class Execution:
         roles = list(zip(testbed.hospitals, setup.roles, strict=True))
         self.liars = Liars(tuple(name for name, role in roles if role == LIAR), testbed.trust)
         self.replicas = {
-            index: Replica(name, self._node(name), testbed.table, accepts=role != REJECTS)
+            index: Replica(name, self._make_node(name), testbed.table, accepts=role != REJECTS)
             for index, (name, role) in enumerate(roles)
             if role != LIAR
         }
@@ -79,14 +79,14 @@ class Execution:
         """The milestones of each two consecutive statements, and whether the round rose."""
         self.violation: Violation | None = None
         self._justified: set[Digest] = set()
-        self._known: dict[int, set[int]] = {index: set() for index in self.replicas}
+        self._justified_numbers: dict[int, set[int]] = {index: set() for index in self.replicas}
         self._healed_at = 0
         self._observer = observer
 
     def play(self, schedule: Schedule) -> None:
         """Open the slot and play a schedule of this setup."""
         for index in self.replicas:
-            self._give(index, None, (self.begin, *self._first_inputs(index)))
+            self._deliver(index, None, (self.begin, *self._first_inputs(index)))
         for move in schedule.moves:
             self.apply(move)
         if schedule.heals:
@@ -113,7 +113,7 @@ class Execution:
         if self.violation is not None or not (events := self._inputs(move)):
             return False
         self.moves.append(move)
-        return self._give(move.receiver, move, events)
+        return self._deliver(move.receiver, move, events)
 
     def heal(self) -> None:
         """Silence the liars and deliver everything; timers expire only when nothing is in transit.
@@ -138,7 +138,7 @@ class Execution:
                     self.apply(Move(index, Action.TIMEOUT))
             previous = waiting
         # A restarted hospital depends on the state sync of a run, which is not played here.
-        excused = self.blocked or self._played(Action.RESTART)
+        excused = self.blocked or self._has_played(Action.RESTART)
         if self.testbed.live and not (self.violation or self.decisions or excused):
             reason = "no honest hospital decided after the network had healed"
             self.violation = Violation(Property.TERMINATION, reason)
@@ -151,10 +151,10 @@ class Execution:
             for move in moves:
                 self.apply(move)
 
-    def _played(self, action: Action) -> bool:
+    def _has_played(self, action: Action) -> bool:
         return any(move.action is action for move in self.moves)
 
-    def _node(self, hospital: NodeId) -> Node:
+    def _make_node(self, hospital: NodeId) -> Node:
         system = self.testbed.system
         if not self.setup.judged:
             return unjudged(system.make(hospital))
@@ -164,15 +164,15 @@ class Execution:
     def _first_inputs(self, index: int) -> Sequence[Input]:
         if not self.setup.judged:
             return self._justify(index, VALUES.index(self.setup.roles[index]))
-        made = proposals(self.begin.slot)[0]
-        propose = Propose(made.slot, made.candidate, made.accepted, made.rejected)
+        proposal = proposals(self.begin.slot)[0]
+        propose = Propose(proposal.slot, proposal.candidate, proposal.accepted, proposal.rejected)
         return (propose,) if index == self.setup.leader else ()
 
     def _justify(self, index: int, number: int) -> Sequence[Input]:
         values = () if self.setup.judged else value_digests()[number : number + 1]
-        if number in self._known[index]:
+        if number in self._justified_numbers[index]:
             return ()
-        self._known[index].add(number)
+        self._justified_numbers[index].add(number)
         self._justified.update(values)
         return [Justified(self.begin.slot, value) for value in values]
 
@@ -192,7 +192,7 @@ class Execution:
             case Action.JUSTIFY:
                 return self._justify(move.receiver, move.number)
             case Action.RESTART:
-                self._known[move.receiver].clear()
+                self._justified_numbers[move.receiver].clear()
                 return self._restart(replica)
 
     def _message(self, move: Move) -> Sequence[Input]:
@@ -201,20 +201,20 @@ class Execution:
                 if move.action is Action.HEAR:
                     self.pending[move.receiver].pop(move, None)
                     return events
-                said = features.statement
+                statement = features.statement
                 if move.action is Action.FLIP:
-                    said = equivocated(said, value_digests()[:2])
-                return receipts(self.liars.sign(said))
+                    statement = equivocated(statement, value_digests()[:2])
+                return receipts(self.liars.sign(statement))
         return ()
 
     def _restart(self, replica: Replica) -> Sequence[Input]:
-        replica.node, replica.timers = self._node(replica.hospital), ()
+        replica.node, replica.timers = self._make_node(replica.hospital), ()
         latest: dict[Hashable, Statement] = {}
         for each in reversed(replica.signed):
             latest.setdefault(sort_of(each.statement), each.statement)
         return self.begin, Recall(tuple(reversed(latest.values())))
 
-    def _give(self, index: int, move: Move | None, events: Sequence[Input]) -> bool:
+    def _deliver(self, index: int, move: Move | None, events: Sequence[Input]) -> bool:
         replica = self.replicas[index]
         sent, decided, accused = replica.sent, replica.decided, replica.accused
         replica.take(events)
@@ -223,7 +223,7 @@ class Execution:
         if replica.sent is not sent:
             self._post(index, len(sent))
         if replica.broken or replica.decided != decided or replica.accused != accused:
-            self.violation = self.violation or violation_of(self._honest) or self._invalid()
+            self.violation = self.violation or violation_of(self._honest) or self._check_validity()
         return replica.sent is not sent or replica.decided != decided
 
     def _post(self, sender: int, first: int) -> None:
@@ -237,7 +237,7 @@ class Execution:
                 if receiver != sender:
                     waiting[Move(receiver, Action.HEAR, sender, features.round, number)] = features
 
-    def _invalid(self) -> Violation | None:
+    def _check_validity(self) -> Violation | None:
         if self.blocked or not self.decisions:
             return None
         valid = set(self._judged_values()) if self.setup.judged else self._justified
@@ -246,10 +246,12 @@ class Execution:
     def _judged_values(self) -> Iterator[Digest]:
         """The outcomes that the honest verdicts justify, together with any verdicts of liars."""
         trust = self.testbed.trust
-        if self._played(Action.TIMEOUT):
+        if self._has_played(Action.TIMEOUT):
             yield self.begin.absent
-        made = proposals(self.begin.slot)
-        for proposal in made[:1] if self.setup.leader in self.replicas else made:
+        both_proposals = proposals(self.begin.slot)
+        for proposal in (
+            both_proposals[:1] if self.setup.leader in self.replicas else both_proposals
+        ):
             for value, verdict, suffice in (
                 (proposal.accepted, "accept", trust.convinces),
                 (proposal.rejected, "reject", trust.blocks),

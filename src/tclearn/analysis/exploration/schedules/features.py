@@ -46,9 +46,9 @@ class FeatureTable(dict[Statement, Features]):
 
     def __missing__(self, statement: Statement) -> Features:
         milestones = frozenset(_milestones(statement))
-        found = Features(statement, _round(statement), values_of(statement), milestones)
-        self[statement] = found
-        return found
+        features = Features(statement, _round(statement), values_of(statement), milestones)
+        self[statement] = features
+        return features
 
 
 def _round(statement: Statement) -> int:

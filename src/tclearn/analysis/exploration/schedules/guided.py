@@ -31,7 +31,7 @@ _EPISODES: Final = 3
 _ROUND_KEPT_MAX: Final = 3
 """States beyond this round are not continued: most faults show within a few rounds.
 A state with reversals may go one round further."""
-_KEPT_MAX: Final = 50_000
+_CORPUS_SIZE_MAX: Final = 50_000
 """The most schedules in the corpus."""
 
 
@@ -72,7 +72,7 @@ class GuidedSearch:
         self.coverage = Coverage()
         self._testbed = testbed
         self._faulty = min(faulty, len(testbed.hospitals) - 1)
-        self._chance = Random(stream_seed(seed, "guided"))  # noqa: S311 (no secret)
+        self._rng = Random(stream_seed(seed, "guided"))  # noqa: S311 (no secret)
         self._niches: dict[Hashable, _Niche] = {}
         self._corpus: dict[int, list[_Niche]] = {}
         self._states: set[Hashable] = set()
@@ -90,7 +90,7 @@ class GuidedSearch:
         try:
             run.play(start)
             for _ in range(_EPISODES):
-                Episode(run, self._chance).play()
+                Episode(run, self._rng).play()
                 self._keep(run)
                 if run.over:
                     break
@@ -101,14 +101,14 @@ class GuidedSearch:
         return run
 
     def _draw_start(self) -> Schedule:
-        chance = self._chance
-        if not self._corpus or chance.random() < _FRESH:
-            return Schedule(draw_setup(len(self._testbed.hospitals), self._faulty, chance))
+        rng = self._rng
+        if not self._corpus or rng.random() < _FRESH:
+            return Schedule(draw_setup(len(self._testbed.hospitals), self._faulty, rng))
         # Later rounds have far more states, so the round is drawn first.
-        rivals = chance.choices(chance.choice(list(self._corpus.values())), k=_TOURNAMENT)
+        rivals = rng.choices(rng.choice(list(self._corpus.values())), k=_TOURNAMENT)
         niche = max(rivals, key=lambda each: each.weight / (1 + each.visits))
         niche.visits += 1
-        return min(chance.choices(niche.schedules, k=3), key=lambda each: len(each.moves))
+        return min(rng.choices(niche.schedules, k=3), key=lambda each: len(each.moves))
 
     def _keep(self, run: Execution) -> None:
         """Add the run to the corpus if it reached something new and can still go wrong."""
@@ -122,12 +122,16 @@ class GuidedSearch:
         self._transitions |= run.transitions
         top = max(each.round for each in replicas)
         reversals = reversals_of(replicas)
-        if top > _ROUND_KEPT_MAX + bool(reversals) or run.over or len(self._states) > _KEPT_MAX:
+        if (
+            top > _ROUND_KEPT_MAX + bool(reversals)
+            or run.over
+            or len(self._states) > _CORPUS_SIZE_MAX
+        ):
             return
         milestones = frozenset(stage for _, stage in reached)
         key = (top, len(decisions), reversals, None if run.setup.judged else milestones)
         if key not in self._niches:
-            self._niches[key] = _Niche(_promise(milestones, len(decisions), reversals))
+            self._niches[key] = _Niche(_rate_niche(milestones, len(decisions), reversals))
             self._corpus.setdefault(top, []).append(self._niches[key])
         self._niches[key].schedules.append(run.schedule())
 
@@ -169,7 +173,7 @@ def reversals_of(replicas: Iterable[Replica]) -> int:
     return sum(max(2, *(length for _, _, length in each)) - 2 for each in chains.values())
 
 
-def _promise(milestones: frozenset[Milestone], decided: int, reversals: int) -> int:
+def _rate_niche(milestones: frozenset[Milestone], decided: int, reversals: int) -> int:
     """A fork needs a second value that advances, and a decision that few hospitals know."""
     progress = sorted(Counter(value for _, value in milestones).values())
     rival = progress[-2] if len(progress) > 1 else 0

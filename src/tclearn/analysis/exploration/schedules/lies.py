@@ -96,8 +96,8 @@ class Lies:
     def of_round(self, number: int) -> Sequence[Lie]:
         """The lies of a round."""
         if number not in self._rounds:
-            made = (lie for value in value_digests() for lie in self._for_value(number, value))
-            self._rounds[number] = tuple(dict.fromkeys(made))
+            lies = (lie for value in value_digests() for lie in self._for_value(number, value))
+            self._rounds[number] = tuple(dict.fromkeys(lies))
         return self._rounds[number]
 
     def supporting(self, number: int, value: Digest) -> dict[str, list[int]]:
@@ -125,9 +125,9 @@ class Lies:
             return (value,) if atom in value_digests() else (atom,)
 
         for sample in self._samples:
-            said = None if sample.value is None else value
+            supported = None if sample.value is None else value
             for more in islice(product(*map(options, sample.more)), _VARIATIONS_MAX):
-                yield Lie(replace(sample, slot=slot, round=number, value=said, more=more))
+                yield Lie(replace(sample, slot=slot, round=number, value=supported, more=more))
 
 
 def _judging(slot: int) -> Iterator[Lie]:

@@ -65,7 +65,7 @@ class Replica:
                 for output in self.node.step(event):
                     self._carry_out(output)
         except ConsensusError as error:
-            self._breaks(f"failed: {error}")
+            self._note_broken_rule(f"failed: {error}")
 
     def next_timeout(self, slot: int) -> tuple[TimerExpired, ...]:
         """Advance this hospital's clock to its next timer, and return the input for the node."""
@@ -95,7 +95,7 @@ class Replica:
                 self.timers = tuple(sorted(timers))
             case Externalize(value=value):
                 if self.decided not in (None, value):
-                    self._breaks("decided twice")
+                    self._note_broken_rule("decided twice")
                 self.decided = self.decided or value
             case AskValidation(slot=slot, candidate=candidate):
                 self.take([Validated(slot, candidate, self.accepts, reason_of(self.accepts), ())])
@@ -103,11 +103,11 @@ class Replica:
     def _sign(self, features: Features) -> None:
         for earlier in self.signed:
             if reason := features.contradicts(earlier):
-                self._breaks(f"contradicted itself: {reason}")
+                self._note_broken_rule(f"contradicted itself: {reason}")
         self.signed += (features,)
         self.round = max(self.round, features.round)
 
-    def _breaks(self, rule: str) -> None:
+    def _note_broken_rule(self, rule: str) -> None:
         self.broken = self.broken or f"{self.hospital} {rule}"
 
 

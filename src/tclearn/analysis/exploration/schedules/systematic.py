@@ -115,8 +115,10 @@ class SystematicSearch:
         system = testbed.system
         check_small(system)
         if system.protocol not in STEPS:
-            known = ", ".join(STEPS)
-            raise ExplorationError(f"--search systematic supports {known}; use '--search guided'")
+            supported = ", ".join(STEPS)
+            raise ExplorationError(
+                f"--search systematic supports {supported}; use '--search guided'"
+            )
         if not 1 <= views <= ROUND_MAX:
             raise ExplorationError(f"--views: expected 1 to {ROUND_MAX}, found {views}")
         if faulty >= len(system.hospitals):
@@ -136,19 +138,21 @@ class SystematicSearch:
         """Search, and yield each state with the number of steps behind it. Ends at a violation."""
         together = self._uniform and not self.testbed.system.in_turn
         for placements in [self.placements] if together else [[e] for e in self.placements]:
-            done = self.progress.steps_done
-            yield from self._states_of(placements)
-            if self.progress.steps_done < done + len(self.steps) * len(placements):
+            steps_before = self.progress.steps_done
+            yield from self._search_placements(placements)
+            if self.progress.steps_done < steps_before + len(self.steps) * len(placements):
                 return
 
-    def _states_of(
+    def _search_placements(
         self, placements: Sequence[_Placement]
     ) -> Iterator[tuple[int, tuple[Replica, ...]]]:
         runs = {each: list(self._openings(*each)) for each in placements}
-        states = [_State(each, _locals_of(run), 1) for each in runs for run in runs[each]]
+        states = [_State(each, _capture_locals(run), 1) for each in runs for run in runs[each]]
         for number, step in enumerate(self.steps):
             frontier = _Frontier()
-            expansions = {each: self._expansion(runs[each][0], step, frontier) for each in runs}
+            expansions = {
+                each: self._prepare_expansion(runs[each][0], step, frontier) for each in runs
+            }
             for state in states:
                 yield number, state.replicas
                 for new in expansions[state.placement].expand(state):
@@ -163,7 +167,7 @@ class SystematicSearch:
     def _check(self, state: _State) -> None:
         self.progress.states += 1
         if self.found is None and (violation := violation_of(state.replicas)):
-            self.found = _schedule_of(state), violation
+            self.found = _rebuild_schedule(state), violation
 
     def _placements(self, faulty: int) -> Iterator[_Placement]:
         system, count = self.testbed.system, len(self.testbed.hospitals)
@@ -183,7 +187,9 @@ class SystematicSearch:
             )
             yield execute(self.testbed, Schedule(Setup(leader, "".join(roles)), moves))
 
-    def _expansion(self, run: Execution, step: ProtocolStep, frontier: _Frontier) -> "_Expansion":
+    def _prepare_expansion(
+        self, run: Execution, step: ProtocolStep, frontier: _Frontier
+    ) -> "_Expansion":
         system, count = self.testbed.system, len(self.testbed.hospitals)
         later = () if step.chooses is None else range(step.chooses, self._views)
         proposers = {(run.setup.leader + view) % count for view in later}
@@ -233,7 +239,7 @@ class _Expansion:
     def expand(self, state: _State) -> Iterator[_State]:
         """Add the successors of a state to the frontier, and yield those that are new."""
         offers = [self._offers(each, state) for each in state.hospitals]
-        for outcomes in product(*map(self._outcomes_of, state.hospitals, offers)):
+        for outcomes in product(*map(self._compute_outcomes, state.hospitals, offers)):
             keys, choices, sizes = zip(*outcomes, strict=True)
             key = tuple(sorted(keys)) if self._anonymous else (state.placement, keys)
             if key in self._states:
@@ -250,8 +256,8 @@ class _Expansion:
         transcript = partial(signed_in, state.replicas)
         offers: list[dict[int, tuple[Move, ...]]] = [{}]
         for number, lie in self._lies.items():
-            told = receipts(self._run.liars.tell(lie, local.replica.hospital, transcript))
-            offers[0][self._register(told)] = (Move(receiver, Action.LIE, 0, step.round, number),)
+            inputs = receipts(self._run.liars.tell(lie, local.replica.hospital, transcript))
+            offers[0][self._register(inputs)] = (Move(receiver, Action.LIE, 0, step.round, number),)
         for sender in state.hospitals:
             if sender is not local and (sent := step.message(sender.replica)):
                 hear = partial(Move, receiver, Action.HEAR, sender.index)
@@ -259,15 +265,15 @@ class _Expansion:
                 offers.append({number: tuple(hear(e.features.round, e.number) for e in sent)})
         return tuple(offers)
 
-    def _outcomes_of(self, local: _Local, offers: _Offers) -> list[_Outcome]:
+    def _compute_outcomes(self, local: _Local, offers: _Offers) -> list[_Outcome]:
         if local not in self._kinds:
-            known = (
+            identity = (
                 local.index,
                 local.snapshot,
                 local.replica.timers,
                 self._key(local, local.replica),
             )
-            self._kinds[local] = self._number(known)
+            self._kinds[local] = self._number(identity)
         situation = self._kinds[local], *map(tuple, offers)
         if situation not in self._outcomes:
             picks = product(*((0, *each) for each in offers))
@@ -332,7 +338,7 @@ def _snapshot(replica: Replica) -> Hashable:
     return cast(Restorable, replica.node).snapshot()
 
 
-def _locals_of(run: Execution) -> tuple[_Local, ...]:
+def _capture_locals(run: Execution) -> tuple[_Local, ...]:
     return tuple(
         _Local(
             index=index,
@@ -345,7 +351,7 @@ def _locals_of(run: Execution) -> tuple[_Local, ...]:
     )
 
 
-def _schedule_of(state: _State) -> Schedule:
+def _rebuild_schedule(state: _State) -> Schedule:
     leader, liars = state.placement
     values = {each.index: each.first_value for each in state.hospitals}
     roles = "".join(values.get(index, LIAR) for index in range(len(values) + len(liars)))

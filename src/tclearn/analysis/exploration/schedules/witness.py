@@ -35,10 +35,10 @@ def minimised(
         if replayed > _REPLAYED_MAX or stop():
             return False
         try:
-            found = execute(testbed, replace(schedule, moves=moves)).violation
+            observed = execute(testbed, replace(schedule, moves=moves)).violation
         except OwnCodeError:
             return False
-        return found is not None and found.property is violation.property
+        return observed is not None and observed.property is violation.property
 
     smallest = replace(schedule, moves=ddmin(schedule.moves, violates))
     confirmed = execute(testbed, smallest).violation
@@ -52,9 +52,9 @@ def minimised_error(testbed: Testbed, schedule: Schedule, error: OwnCodeError) -
     def raises(moves: tuple[Move, ...]) -> bool:
         try:
             execute(testbed, replace(schedule, moves=moves))
-        except OwnCodeError as found:
-            if found.place == error.place:
-                errors.append(found)
+        except OwnCodeError as raised:
+            if raised.place == error.place:
+                errors.append(raised)
                 return True
         return False
 
@@ -106,7 +106,7 @@ class _Narrator:
 
     def observe(self, move: Move | None, events: Sequence[Input], replica: Replica) -> None:
         self.signed += [(e.sender, e.statement) for e in events if isinstance(e, Receive)]
-        self.lines.append(f"{replica.hospital} {self._cause(move, events, replica)}")
+        self.lines.append(f"{replica.hospital} {self._describe_cause(move, events, replica)}")
         count, decided = self._before.get(replica.hospital, (0, False))
         for each in replica.signed[count:]:
             self.signed.append((replica.hospital, each.statement))
@@ -115,7 +115,7 @@ class _Narrator:
             self.lines.append(f"  and decides {self._name(replica.decided)}")
         self._before[replica.hospital] = len(replica.signed), replica.decided is not None
 
-    def _cause(self, move: Move | None, events: Sequence[Input], replica: Replica) -> str:
+    def _describe_cause(self, move: Move | None, events: Sequence[Input], replica: Replica) -> str:
         match events[-1]:
             case Justified(value=value):
                 return f"may decide {self._name(value)}"

@@ -103,7 +103,7 @@ class Case:
 
 def canonical(case: Case) -> Case:
     """The same case as it is always written."""
-    cuts = [_canonical(cut) for cut in case.cuts]
+    cuts = [_normalise_cut(cut) for cut in case.cuts]
     while cuts and not cuts[-1]:
         cuts.pop()
     # Once a last cut is gone, the one before it lasts no longer than it did.
@@ -114,7 +114,7 @@ def canonical(case: Case) -> Case:
     return replace(case, cuts=tuple(cuts), span=span if cuts else 1, last=last)
 
 
-def _canonical(cut: Cut) -> Cut:
+def _normalise_cut(cut: Cut) -> Cut:
     if len(set(cut)) < 2:
         return ()
     return tuple(side ^ cut[0] for side in cut)
@@ -144,54 +144,54 @@ def parse_case(text: str, hospital_count: int, *, led: bool) -> Case:
     values = tuple(VALUES.index(letter) for letter in match["values"])
     cuts = tuple(() if cut == "-" else tuple(map(int, cut)) for cut in match["cuts"].split("/")[1:])
     span, last = int(match["span"] or 1), int(match["last"]) if match["last"] else None
-    mutation = _mutation(match["mutation"])
+    mutation = _parse_mutation(match["mutation"])
     case = Case(leader - 1 if leader else None, twins, values, cuts, span, last, mutation)
-    for expected, found in _relations(case, hospital_count, led=led):
-        raise ExplorationError(f"--case {text}: expected {expected}, found {found}")
+    for expected, actual in _find_mismatches(case, hospital_count, led=led):
+        raise ExplorationError(f"--case {text}: expected {expected}, found {actual}")
     return case
 
 
-def _mutation(text: str | None) -> Mutation | None:
+def _parse_mutation(text: str | None) -> Mutation | None:
     if text is None:
         return None
     round_number, sender, receiver, variant = map(int, text.split("."))
     return Mutation(round_number, sender - 1, receiver - 1 if receiver else None, variant)
 
 
-def _relations(case: Case, count: int, *, led: bool) -> list[tuple[str, str]]:
+def _find_mismatches(case: Case, count: int, *, led: bool) -> list[tuple[str, str]]:
     """The expected and the found value of each inconsistent field."""
-    broken: list[tuple[str, str]] = []
+    mismatches: list[tuple[str, str]] = []
     instances = count + len(case.twins)
     if led != (case.leader is not None) or (case.leader or 0) >= count:
         leaders = f"a leader from l1 to l{count}" if led else "l0 (no leader)"
-        broken.append((leaders, f"l{0 if case.leader is None else case.leader + 1}"))
+        mismatches.append((leaders, f"l{0 if case.leader is None else case.leader + 1}"))
     if list(case.twins) != sorted(set(case.twins) & set(range(count))):
-        found = ",".join(str(twin + 1) for twin in case.twins)
-        broken.append((f"twins from 1 to {count}, ascending, each once", f"t{found}"))
+        twins = ",".join(str(twin + 1) for twin in case.twins)
+        mismatches.append((f"twins from 1 to {count}, ascending, each once", f"t{twins}"))
     if len(case.values) != instances:
-        broken.append((f"{instances} values", str(len(case.values))))
+        mismatches.append((f"{instances} values", str(len(case.values))))
     if len(case.cuts) > CUTS_MAX:
-        broken.append((f"at most {CUTS_MAX} partitions", str(len(case.cuts))))
-    broken.extend(
+        mismatches.append((f"at most {CUTS_MAX} partitions", str(len(case.cuts))))
+    mismatches.extend(
         (f"{instances} sides in partition {number}", str(len(cut)))
         for number, cut in enumerate(case.cuts, 1)
         if cut and len(cut) != instances
     )
-    if not broken and case.span and canonical(case) != case:
-        broken.append((f"the same case as {canonical(case)}", "another spelling"))
+    if not mismatches and case.span and canonical(case) != case:
+        mismatches.append((f"the same case as {canonical(case)}", "another spelling"))
     shortest, longest = sorted((case.span, case.span if case.last is None else case.last))
     if not 1 <= shortest <= longest <= SPAN_MAX:
-        broken.append((f"partitions of 1 to {SPAN_MAX} rounds", f"{shortest} to {longest}"))
-    if (mutation := case.mutation) is not None and not broken:
+        mismatches.append((f"partitions of 1 to {SPAN_MAX} rounds", f"{shortest} to {longest}"))
+    if (mutation := case.mutation) is not None and not mismatches:
         liars = {*case.twins, *range(count, instances)}
         receiver = mutation.receiver
         if mutation.sender not in liars:
-            broken.append(("a mutation by a twin", f"instance {mutation.sender + 1}"))
+            mismatches.append(("a mutation by a twin", f"instance {mutation.sender + 1}"))
         elif receiver is not None and receiver >= instances:
-            broken.append((f"a receiver up to {instances}", str(receiver + 1)))
+            mismatches.append((f"a receiver up to {instances}", str(receiver + 1)))
         elif mutation.variant >= VARIANTS:
-            broken.append((f"a variant below {VARIANTS}", str(mutation.variant)))
-    return broken
+            mismatches.append((f"a variant below {VARIANTS}", str(mutation.variant)))
+    return mismatches
 
 
 def smaller_cases(case: Case) -> Iterator[Case]:
@@ -212,7 +212,7 @@ def smaller_cases(case: Case) -> Iterator[Case]:
         if value:
             values = (*case.values[:instance], 0, *case.values[instance + 1 :])
             yield replace(case, values=values)
-    renamed = _renamed(case.values)
+    renamed = _normalise_values(case.values)
     if (sum(renamed), renamed) < (sum(case.values), case.values):
         yield replace(case, values=renamed)
     for index, cut in enumerate(case.cuts):
@@ -221,7 +221,7 @@ def smaller_cases(case: Case) -> Iterator[Case]:
                 yield _with_cut(case, index, (*cut[:instance], 0, *cut[instance + 1 :]))
 
 
-def _renamed(values: tuple[int, ...]) -> tuple[int, ...]:
+def _normalise_values(values: tuple[int, ...]) -> tuple[int, ...]:
     """The same pattern of values, named in the order in which they appear."""
     names: dict[int, int] = {}
     return tuple(names.setdefault(value, len(names)) for value in values)

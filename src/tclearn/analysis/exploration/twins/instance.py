@@ -45,7 +45,7 @@ from tclearn.simulation.engine.trace import Word
 
 from ..system import System
 
-_RINGS_MAX = 1000
+_EXPIRIES_MAX = 1000
 """Timers that may run out at one time at one instance: more would be a fault of the protocol."""
 
 
@@ -235,51 +235,51 @@ class Instance:
         self, hospital: NodeId, node: Restorable, begin: Begin, values: Iterable[Digest]
     ) -> None:
         """Open the slot, with some values justified."""
-        told = tuple(Justified(begin.slot, value) for value in values)
+        justified = tuple(Justified(begin.slot, value) for value in values)
         opening = Opening(
-            begin.slot, begin.leader, begin.absent, begin.previous, begin.excluded, told
+            begin.slot, begin.leader, begin.absent, begin.previous, begin.excluded, justified
         )
         self._hospital = hospital
         self._node = node
         self._payload = AssignedValues(hospital, opening)
-        self._clock, self._kept = StoppedClock(), Outbox()
-        context = RunContext(self._clock, self._kept, self._payload.decide, None, 0)
+        self._clock, self._outbox = StoppedClock(), Outbox()
+        context = RunContext(self._clock, self._outbox, self._payload.decide, None, 0)
         self._host = Host(
             InstanceConfig(hospital, ()), context, self._payload, lambda: unjudged(node)
         )
-        self._guarded(self._host.start)
+        self._run_checked(self._host.start)
 
     def restore(self, snapshot: InstanceSnapshot) -> None:
         """Stand where an instance of this hospital stood."""
         payload = self._payload
         payload.decision, payload.broken = snapshot.decided, snapshot.broken
         payload.signed, payload.accused = list(snapshot.signed), set(snapshot.accused)
-        payload.slot, self._kept.sent = snapshot.slot, []
+        payload.slot, self._outbox.sent = snapshot.slot, []
         self._node.restore(snapshot.node)
         self._host.restore(snapshot.slot, snapshot.timers, decided=snapshot.decided is not None)
 
     def play(self, now_us: int, parcels: Iterable[Inputs]) -> tuple[str, ...]:
         """Take in what arrives, then let the timers run out that are due; their names."""
         self._clock.now_us = now_us
-        rung: list[str] = []
+        expired: list[str] = []
 
         def act() -> None:
             for parcel in parcels:
-                self._kept.receive("", parcel)
-            for _ in range(_RINGS_MAX):
+                self._outbox.receive("", parcel)
+            for _ in range(_EXPIRIES_MAX):
                 due = self._host.timers.due()
                 if not due or due[0][0] > now_us:
                     return
-                rung.append(due[0][1])
+                expired.append(due[0][1])
                 self._host.timers.ring(due[0][1])
 
-        self._guarded(act)
-        return tuple(rung)
+        self._run_checked(act)
+        return tuple(expired)
 
     def taken(self) -> tuple[InstanceSnapshot, tuple[Outgoing, ...]]:
         """The instance's state, and its statements since the last call."""
         payload = self._payload
-        sent, self._kept.sent = tuple(self._kept.sent), []
+        sent, self._outbox.sent = tuple(self._outbox.sent), []
         snapshot = InstanceSnapshot(
             self._hospital,
             payload.slot,
@@ -292,7 +292,7 @@ class Instance:
         )
         return snapshot, sent
 
-    def _guarded(self, act: Callable[[], None]) -> None:
+    def _run_checked(self, act: Callable[[], None]) -> None:
         """Note where a node's own check of what its rules keep true fails."""
         try:
             act()
@@ -380,43 +380,43 @@ class States:
     def root(self, begin: Begin, hospital: NodeId, values: tuple[Digest, ...]) -> Step:
         """Let an instance open the slot, with some values justified."""
         key = (begin, hospital, values)
-        found = self._roots.get(key)
-        if found is None:
+        step = self._roots.get(key)
+        if step is None:
             node = self._system.make(hospital)
             self._instances[hospital] = Instance(hospital, node, begin, values)
-            found = self._roots[key] = self._reached(hospital, ())
-        return found
+            step = self._roots[key] = self._record_step(hospital, ())
+        return step
 
     def step(self, state: State, now_us: int, parcels: tuple[Inputs, ...]) -> Step:
         """Give an instance what arrives, then let the timers run out that are due."""
         key = (now_us, parcels)
-        found = state.steps.get(key)
-        if found is None:
+        step = state.steps.get(key)
+        if step is None:
             instance = self._instances[state.hospital]
             if self._current.pop(state.hospital, None) is not state:  # gone if the last step failed
                 instance.restore(state.snapshot)
-            rung = instance.play(now_us, parcels)
-            found = state.steps[key] = self._reached(state.hospital, rung)
-        return found
+            expired = instance.play(now_us, parcels)
+            step = state.steps[key] = self._record_step(state.hospital, expired)
+        return step
 
     def parcel(self, events: Iterable[Input]) -> Inputs:
         """The parcel of these events."""
         key = tuple(events)
-        found = self._parcels.get(key)
-        if found is None:
-            found = self._parcels[key] = Inputs(key)
-        return found
+        inputs = self._parcels.get(key)
+        if inputs is None:
+            inputs = self._parcels[key] = Inputs(key)
+        return inputs
 
-    def carried(self, said: Outgoing) -> Inputs:
+    def carried(self, outgoing: Outgoing) -> Inputs:
         """The parcel in which a statement travels."""
-        support = (Receive(*each) for each in said.supporting)
-        return self.parcel((*support, Receive(said.node, said.statement)))
+        support = (Receive(*each) for each in outgoing.supporting)
+        return self.parcel((*support, Receive(outgoing.node, outgoing.statement)))
 
-    def _reached(self, hospital: NodeId, rung: tuple[str, ...]) -> Step:
+    def _record_step(self, hospital: NodeId, expired: tuple[str, ...]) -> Step:
         self.step_count += 1
         snapshot, sent = self._instances[hospital].taken()
-        found = self._states.get(snapshot)
-        if found is None:
-            found = self._states[snapshot] = State(snapshot)
-        self._current[hospital] = found
-        return Step(found, sent, rung)
+        state = self._states.get(snapshot)
+        if state is None:
+            state = self._states[snapshot] = State(snapshot)
+        self._current[hospital] = state
+        return Step(state, sent, expired)

@@ -30,7 +30,7 @@ class Judges:
         self._leader = NodeId("/".join(system.hospitals))  # a name that no hospital has
         outside = {self._leader: QuorumSet(1, (self._leader,))}
         self._trust = Trust({**system.quorum_sets, **outside})
-        self._found: dict[tuple[NodeId, tuple[Digest, ...]], tuple[Digest, ...]] = {}
+        self._cache: dict[tuple[NodeId, tuple[Digest, ...]], tuple[Digest, ...]] = {}
 
     def may_decide(self, hospital: NodeId, heard: tuple[Digest, ...]) -> tuple[Digest, ...]:
         """The values that a hospital may decide, in the order in which it hears of them.
@@ -40,13 +40,13 @@ class Judges:
             heard: The values of the proposals that reach it, the one that it judges first.
         """
         key = (hospital, heard)
-        if key not in self._found:
-            self._found[key] = self._judged(hospital, heard)
-        return self._found[key]
+        if key not in self._cache:
+            self._cache[key] = self._judge(hospital, heard)
+        return self._cache[key]
 
-    def _judged(self, hospital: NodeId, heard: tuple[Digest, ...]) -> tuple[Digest, ...]:
-        told = _JustifiedValues()
-        node = JudgingNode(hospital, self._trust, Timeouts(1, 1), told)
+    def _judge(self, hospital: NodeId, heard: tuple[Digest, ...]) -> tuple[Digest, ...]:
+        justified = _JustifiedValues()
+        node = JudgingNode(hospital, self._trust, Timeouts(1, 1), justified)
         verdict = Verdict(_SLOT, _CANDIDATE, accept=True, reason="", scores=())
         others = (each for each in self._hospitals if each != hospital)
         events: list[Input] = [
@@ -57,7 +57,7 @@ class Judges:
         ]
         for event in events:
             node.step(event)
-        return tuple(told.values)
+        return tuple(justified.values)
 
 
 class _JustifiedValues:

@@ -61,34 +61,34 @@ class Lockstep:
         if len(self._configurations) + len(self._states) > KEPT_MAX:
             self._forget()
             gc.collect()  # states refer to each other, so that nothing else frees them
-        configuration = self._opened(case, watch)
+        configuration = self._open_slot(case, watch)
         script = case.script
         for number, cut in enumerate(script, 1):
-            faults = RoundFaults(cut, _said_in(case, number)) if cut or case.mutation else PLAIN
-            configuration = self._round(configuration, faults, watch)
+            faults = RoundFaults(cut, _mutation_in(case, number)) if cut or case.mutation else PLAIN
+            configuration = self._play_round(configuration, faults, watch)
             if configuration.over:
                 return configuration
         number = len(script) + 1
-        spread = () if self._pace.free else self._spread(case, configuration.roster)
-        configuration = self._round(
-            configuration, RoundFaults((), _said_in(case, number), spread), watch
+        spread = () if self._pace.free else self._spread_values(case, configuration.roster)
+        configuration = self._play_round(
+            configuration, RoundFaults((), _mutation_in(case, number), spread), watch
         )
         while case.mutation is not None and number < case.mutation.round_number:
             number += 1
-            configuration = self._round(
-                configuration, RoundFaults((), _said_in(case, number)), watch
+            configuration = self._play_round(
+                configuration, RoundFaults((), _mutation_in(case, number)), watch
             )
-        return self._ended(configuration, watch)
+        return self._play_to_end(configuration, watch)
 
-    def _spread(self, case: Case, roster: Roster) -> tuple[tuple[Justified, ...], ...]:
+    def _spread_values(self, case: Case, roster: Roster) -> tuple[tuple[Justified, ...], ...]:
         """The values justified at each instance once it has all proposals of honest ones."""
         values = {case.values[each] for each in roster.honest}
-        found = (
+        decidable = (
             self._may_decide(hospital, value, values)
             for hospital, value in zip(roster.hospitals, case.values, strict=True)
         )
         slot = roster.begin.slot
-        return tuple(tuple(Justified(slot, value) for value in sorted(each)) for each in found)
+        return tuple(tuple(Justified(slot, value) for value in sorted(each)) for each in decidable)
 
     @property
     def free(self) -> bool:
@@ -102,15 +102,15 @@ class Lockstep:
 
     def _roster(self, case: Case) -> Roster:
         key = (case.leader, case.twins)
-        found = self._rosters.get(key)
-        if found is not None:
-            return found
+        roster = self._rosters.get(key)
+        if roster is not None:
+            return roster
         if case.leader not in self._begins:
             self._begins[case.leader] = opening(self.system, case.leader)
         everybody = self.system.hospitals
         hospitals = (*everybody, *(everybody[twin] for twin in case.twins))
         indices = range(len(hospitals))
-        found = self._rosters[key] = Roster(
+        roster = self._rosters[key] = Roster(
             self._begins[case.leader],
             instance_names(everybody, case.twins),
             hospitals,
@@ -120,14 +120,14 @@ class Lockstep:
                 for index in indices
             ),
         )
-        return found
+        return roster
 
-    def _opened(self, case: Case, watch: Watch | None) -> Configuration:
-        faults = RoundFaults((), _said_in(case, 0))
+    def _open_slot(self, case: Case, watch: Watch | None) -> Configuration:
+        faults = RoundFaults((), _mutation_in(case, 0))
         roster = self._roster(case)
         key = (roster, case.values, faults)
-        found = self._openings.get(key)
-        if found is None or watch is not None:
+        configuration = self._openings.get(key)
+        if configuration is None or watch is not None:
             steps = [
                 self._states.root(
                     roster.begin,
@@ -139,10 +139,12 @@ class Lockstep:
             mail: list[list[tuple[int, Inputs]]] = [[] for _ in steps]
             self._post(roster, steps, faults, mail)
             states = tuple(step.state for step in steps)
-            found = self._openings[key] = self._reached(roster, states, mail, 0, 0)
+            configuration = self._openings[key] = self._intern_configuration(
+                roster, states, mail, 0, 0
+            )
             if watch is not None:
-                watch(Round(faults, ((),) * len(steps), tuple(steps), found))
-        return found
+                watch(Round(faults, ((),) * len(steps), tuple(steps), configuration))
+        return configuration
 
     def _may_decide(
         self, hospital: NodeId, value: int, others: Iterable[int]
@@ -151,31 +153,33 @@ class Lockstep:
         heard = (value, *sorted(set(others) - {value}))
         return self._judges.may_decide(hospital, tuple(self.values[each] for each in heard))
 
-    def _round(
+    def _play_round(
         self, configuration: Configuration, faults: RoundFaults, watch: Watch | None
     ) -> Configuration:
-        found = configuration.next.get(faults)
-        if found is not None and watch is None:
-            return found
-        given, kept = self._sorted_mail(configuration, faults)
-        now_us = self._time_after(configuration, given)
+        successor = configuration.next.get(faults)
+        if successor is not None and watch is None:
+            return successor
+        delivered, pending = self._route_mail(configuration, faults)
+        now_us = self._time_after(configuration, delivered)
         steps: list[Step | None] = []
-        for state, parcels in zip(configuration.states, given, strict=True):
+        for state, parcels in zip(configuration.states, delivered, strict=True):
             idle = not parcels and state.due_us > now_us
             steps.append(None if idle else self._states.step(state, now_us, parcels))
         states = tuple(
             state if step is None else step.state
             for state, step in zip(configuration.states, steps, strict=True)
         )
-        self._post(configuration.roster, steps, faults, kept)
+        self._post(configuration.roster, steps, faults, pending)
         number = configuration.round_number + 1
-        found = self._reached(configuration.roster, states, kept, now_us, number)
-        configuration.next[faults] = found
+        successor = self._intern_configuration(
+            configuration.roster, states, pending, now_us, number
+        )
+        configuration.next[faults] = successor
         if watch is not None:
-            watch(Round(faults, given, tuple(steps), found))
-        return found
+            watch(Round(faults, delivered, tuple(steps), successor))
+        return successor
 
-    def _ended(self, configuration: Configuration, watch: Watch | None) -> Configuration:
+    def _play_to_end(self, configuration: Configuration, watch: Watch | None) -> Configuration:
         """The end of a run without partitions; every configuration on the way caches it."""
         way: list[Configuration] = []
         while not configuration.over:
@@ -183,35 +187,37 @@ class Lockstep:
                 configuration = configuration.end
                 break
             way.append(configuration)
-            configuration = self._round(configuration, PLAIN, watch)
+            configuration = self._play_round(configuration, PLAIN, watch)
         for each in way:
             each.end = configuration
         return configuration
 
-    def _sorted_mail(
+    def _route_mail(
         self, configuration: Configuration, faults: RoundFaults
     ) -> tuple[tuple[tuple[Inputs, ...], ...], list[list[tuple[int, Inputs]]]]:
         """Each instance's inputs in a round, and the messages that stay pending."""
         cut = faults.cut
         if not cut:
             first = [(self._states.parcel(each),) for each in faults.spread]
-            given = tuple(
+            delivered = tuple(
                 (*may, *(parcel for _, parcel in waiting))
                 for may, waiting in zip_longest(first, configuration.mail, fillvalue=())
             )
-            return given, [[] for _ in given]
+            return delivered, [[] for _ in delivered]
         passed: list[tuple[Inputs, ...]] = []
-        kept: list[list[tuple[int, Inputs]]] = []
+        pending: list[list[tuple[int, Inputs]]] = []
         for waiting, side in zip(configuration.mail, cut, strict=True):
             passed.append(tuple(parcel for sender, parcel in waiting if cut[sender] == side))
             stay = [] if self._pace.loses else [item for item in waiting if cut[item[0]] != side]
-            kept.append(stay)
-        return tuple(passed), kept
+            pending.append(stay)
+        return tuple(passed), pending
 
-    def _time_after(self, configuration: Configuration, given: Sequence[tuple[Inputs, ...]]) -> int:
+    def _time_after(
+        self, configuration: Configuration, delivered: Sequence[tuple[Inputs, ...]]
+    ) -> int:
         """The time of the next round: soon if a message arrives, else that of the next timer."""
         soon = configuration.now_us + self._round_us
-        if any(given):
+        if any(delivered):
             return soon
         due = min(state.due_us for state in configuration.states)
         return soon if due == NEVER else max(soon, due)
@@ -228,17 +234,17 @@ class Lockstep:
         for sender, step in enumerate(steps):
             if step is None or not step.sent:
                 continue
-            for number, said in enumerate(step.sent):
-                item = (sender, self._states.carried(said))
+            for number, outgoing in enumerate(step.sent):
+                item = (sender, self._states.carried(outgoing))
                 other = item
                 if mutation is not None and mutation.sender == sender:
-                    lie = _changed(step.sent, number, mutation, self.values)
+                    lie = _mutate(step.sent, number, mutation, self.values)
                     other = (sender, self._states.carried(lie))
                 for peer in roster.peers[sender]:
                     turned = mutation is not None and mutation.receiver in (None, peer)
                     mail[peer].append(other if turned else item)
 
-    def _reached(
+    def _intern_configuration(
         self,
         roster: Roster,
         states: tuple[State, ...],
@@ -247,33 +253,35 @@ class Lockstep:
         number: int,
     ) -> Configuration:
         fields = (roster, states, tuple(map(tuple, mail)), now_us, number)
-        found = self._configurations.get(fields)
-        if found is None:
+        configuration = self._configurations.get(fields)
+        if configuration is None:
             twins = [state for index, state in enumerate(states) if index not in roster.honest]
             violation = violation_of([states[index] for index in roster.honest], twins)
-            found = self._configurations[fields] = Configuration(*fields, violation)
-        return found
+            configuration = self._configurations[fields] = Configuration(*fields, violation)
+        return configuration
 
 
-def _said_in(case: Case, number: int) -> Mutation | None:
+def _mutation_in(case: Case, number: int) -> Mutation | None:
     """The mutation of what is said in a round, if the case has one there."""
     mutation = case.mutation
     return mutation if mutation is not None and mutation.round_number == number else None
 
 
-def _changed(
+def _mutate(
     sent: Sequence[Outgoing], number: int, mutation: Mutation, values: Sequence[Digest]
 ) -> Outgoing:
     """The statement sent instead of the one at index `number` of an instance's round.
 
     `mutation` says which statement is changed, and how. `values` may replace each other.
     """
-    said = sent[number]
+    original = sent[number]
     if mutation.variant % len(sent) != number:
-        return said
-    delivery = Delivery(said.statement, "", False, tuple(values), seed=mutation.variant)
-    return replace(said, statement=_always(said.node).rewrite(said.statement, delivery))
+        return original
+    delivery = Delivery(original.statement, "", False, tuple(values), seed=mutation.variant)
+    return replace(
+        original, statement=_certain_mutation(original.node).rewrite(original.statement, delivery)
+    )
 
 
-def _always(hospital: NodeId) -> Mutate:
+def _certain_mutation(hospital: NodeId) -> Mutate:
     return Mutate.model_validate({"kind": "mutate", "hospital": hospital, "probability": 1.0})

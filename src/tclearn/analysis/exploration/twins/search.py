@@ -23,7 +23,7 @@ BATCH = 4096
 FAIR_BATCH = 32
 """The same under a limit of time, which is looked at between batches only: what a limit cut off of
 a sorted batch would be no fair draw."""
-_SHOWN_EVERY = 64
+_PROGRESS_EVERY = 64
 """The number of cases between two progress reports."""
 
 
@@ -86,7 +86,7 @@ def search(
     coverage = CaseCount(space.size)
     time_is_up = limit.timer()
     began, explored, undecided = time.process_time(), 0, 0
-    found: Found[Case] | None = None
+    counterexample: Found[Case] | None = None
 
     def reached() -> CaseCount:
         spent = time.process_time() - began
@@ -100,20 +100,20 @@ def search(
             try:
                 configuration = lockstep.play(case)
             except OwnCodeError as error:
-                raise _in_smallest(case, error, lockstep) from None
+                raise _minimise_error(case, error, lockstep) from None
             explored += 1
             violation = violation_in(configuration, case, lockstep, live=live)
             if violation is not None:
                 coverage = reached()
-                found = _smallest(case, violation, lockstep, live=live)
-                return TwinsResult(coverage, found)
+                counterexample = _minimise_case(case, violation, lockstep, live=live)
+                return TwinsResult(coverage, counterexample)
             undecided += bool(configuration.undecided)
-            if explored % _SHOWN_EVERY == 0:
+            if explored % _PROGRESS_EVERY == 0:
                 show(reached())
     return TwinsResult(reached(), None)
 
 
-def _in_smallest(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnCodeError:
+def _minimise_error(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnCodeError:
     """The error of a user's protocol in the smallest case that was found with one in that line."""
     last = error
 
@@ -121,9 +121,9 @@ def _in_smallest(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnCode
         nonlocal last
         try:
             lockstep.play(smaller)
-        except OwnCodeError as found:
-            if found.place == error.place:
-                last = found
+        except OwnCodeError as raised:
+            if raised.place == error.place:
+                last = raised
                 return True
         return False
 
@@ -131,10 +131,12 @@ def _in_smallest(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnCode
     return last
 
 
-def _smallest(case: Case, violation: Violation, lockstep: Lockstep, *, live: bool) -> Found[Case]:
+def _minimise_case(
+    case: Case, violation: Violation, lockstep: Lockstep, *, live: bool
+) -> Found[Case]:
     def violates(smaller: Case) -> bool:
-        seen = violation_in(lockstep.play(smaller), smaller, lockstep, live=live)
-        return seen is not None and seen.property is violation.property
+        observed = violation_in(lockstep.play(smaller), smaller, lockstep, live=live)
+        return observed is not None and observed.property is violation.property
 
     least = shrink(case, smaller_cases, violates)
     reason = violation_in(lockstep.play(least), least, lockstep, live=live)
@@ -144,26 +146,26 @@ def _smallest(case: Case, violation: Violation, lockstep: Lockstep, *, live: boo
 def _cases(space: Space, seed: int, limit: Limit) -> Iterator[Case]:
     """The cases to play: all of them in order, or as many as the limit says, drawn by lot."""
     whole = limit.seconds is None and (limit.cases is None or limit.cases >= space.size)
-    numbers = iter(range(space.size)) if whole else _drawn(space.size, seed, limit.cases)
+    numbers = iter(range(space.size)) if whole else _draw_numbers(space.size, seed, limit.cases)
     size = BATCH if limit.seconds is None else FAIR_BATCH
     while batch := [space.case(number) for number in islice(numbers, size)]:
-        yield from sorted(batch, key=_neighbours)
+        yield from sorted(batch, key=_locality_key)
 
 
-def _neighbours(case: Case) -> tuple[object, ...]:
+def _locality_key(case: Case) -> tuple[object, ...]:
     return len(case.twins), case.leader or 0, case.twins, case.values, case.script, str(case)
 
 
-def _drawn(size: int, seed: int, count: int | None) -> Iterator[int]:
+def _draw_numbers(size: int, seed: int, count: int | None) -> Iterator[int]:
     """A uniformly random order of the numbers below ``size``, determined by the seed."""
     wanted = size if count is None else min(count, size)
     drawn: set[int] = set()
     turn = 0
     while len(drawn) < wanted:
         # 256 bits: that some numbers are a little likelier cannot be noticed.
-        lot = int.from_bytes(digest("tclearn/exploration/v1", ["lot", seed, turn]))
+        sample = int.from_bytes(digest("tclearn/exploration/v1", ["lot", seed, turn]))
         turn += 1
-        if (number := lot % size) not in drawn:
+        if (number := sample % size) not in drawn:
             drawn.add(number)
             yield number
 

@@ -101,15 +101,15 @@ class Space:
             ExplorationError: A bound is out of its range.
         """
         count = len(system.hospitals)
-        for name, found, least, most in (
+        for name, value, least, most in (
             ("--rounds", bounds.cuts, 0, CUTS_MAX),
             ("--span", bounds.span, 1, SPAN_MAX),
             ("--last", bounds.rounds_of_last, 1, SPAN_MAX),
             ("--faulty", bounds.faulty, 0, count),
             ("--values", bounds.values, 1, len(VALUES)),
         ):
-            if not least <= found <= most:
-                raise ExplorationError(f"{name}: expected {least} to {most}, found {found}")
+            if not least <= value <= most:
+                raise ExplorationError(f"{name}: expected {least} to {most}, found {value}")
         self._system = system
         self._bounds = bounds
         self._count = count
@@ -127,7 +127,7 @@ class Space:
         """The case of a number, from 0 to below ``size``; those with fewer twins come first."""
         for setting in self._settings:
             if number < setting.count:
-                return self._case(setting, number)
+                return self._decode_case(setting, number)
             number -= setting.count
         raise ExplorationError(f"expected a number below {self.size}, found a larger one")
 
@@ -203,7 +203,7 @@ class Space:
 
     # From a number to a case
 
-    def _case(self, setting: _Setting, number: int) -> Case:
+    def _decode_case(self, setting: _Setting, number: int) -> Case:
         number, mutation = divmod(number, setting.mutations)
         columns: dict[int, int] = {}
         instance = {twin: self._count + index for index, twin in enumerate(setting.twins)}
@@ -214,31 +214,31 @@ class Space:
                 if hospital == setting.fixed:
                     columns[instance[hospital]] = kind
                 elif group.twinned:
-                    columns[hospital], columns[instance[hospital]] = self._pair(kind)
+                    columns[hospital], columns[instance[hospital]] = self._decode_pair(kind)
                 else:
                     columns[hospital] = kind
         columns[setting.fixed] = number << self._bounds.cuts
-        found = [columns[each] for each in range(self._count + len(setting.twins))]
+        ordered = [columns[each] for each in range(self._count + len(setting.twins))]
         shifts = range(self._bounds.cuts - 1, -1, -1)
         return canonical(
             Case(
                 setting.leader,
                 setting.twins,
-                tuple(column >> self._bounds.cuts for column in found),
-                tuple(tuple(column >> shift & 1 for column in found) for shift in shifts),
+                tuple(column >> self._bounds.cuts for column in ordered),
+                tuple(tuple(column >> shift & 1 for column in ordered) for shift in shifts),
                 self._bounds.span,
                 self._bounds.last,
-                self._mutation(setting, mutation),
+                self._decode_mutation(setting, mutation),
             )
         )
 
-    def _pair(self, kind: int) -> tuple[int, int]:
+    def _decode_pair(self, kind: int) -> tuple[int, int]:
         if self._bounds.symmetry:
             first, second = multiset(kind, 2, self._columns)
             return first, second
         return divmod(kind, self._columns)
 
-    def _mutation(self, setting: _Setting, number: int) -> Mutation | None:
+    def _decode_mutation(self, setting: _Setting, number: int) -> Mutation | None:
         if number == 0:
             return None
         liars = (*setting.twins, *range(self._count, self._count + len(setting.twins)))

@@ -26,27 +26,27 @@ def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> CaseTrace:
     try:
         end = lockstep.play(case, rounds.append)
     except OwnCodeError as error:
-        for line in _lines(lockstep, case, rounds):
+        for line in _describe_case(lockstep, case, rounds):
             error.add_note(line)
         raise
     return CaseTrace(
-        lines=tuple(_lines(lockstep, case, rounds)),
+        lines=tuple(_describe_case(lockstep, case, rounds)),
         violation=violation_in(end, case, lockstep, live=live),
         undecided=tuple(end.roster.names[each] for each in end.undecided),
         length=f"{end.round_number} rounds",
-        culprits=culprits_of(lockstep.system, _signed(rounds)),
+        culprits=culprits_of(lockstep.system, _collect_signed(rounds)),
     )
 
 
-def _lines(lockstep: Lockstep, case: Case, rounds: Sequence[Round]) -> list[str]:
+def _describe_case(lockstep: Lockstep, case: Case, rounds: Sequence[Round]) -> list[str]:
     name = letters_of(lockstep.values)
-    lines = _opening(case, rounds[0], name) if rounds else []
+    lines = _describe_opening(case, rounds[0], name) if rounds else []
     for number, each in enumerate(rounds[1:], 1):
-        lines += _round(each, rounds[number - 1].after, name)
+        lines += _describe_round(each, rounds[number - 1].after, name)
     return lines
 
 
-def _opening(case: Case, opened: Round, name: Namer) -> list[str]:
+def _describe_opening(case: Case, opened: Round, name: Namer) -> list[str]:
     roster = opened.after.roster
     lines = ["start"]
     if case.leader is not None:
@@ -56,16 +56,16 @@ def _opening(case: Case, opened: Round, name: Namer) -> list[str]:
     for instance, value in zip(roster.names, case.values, strict=True):
         justified.setdefault(VALUES[value], []).append(instance)
     lines += [f"  {', '.join(who)} may decide {value}" for value, who in sorted(justified.items())]
-    return lines + _happened(opened, None, name)
+    return lines + _describe_steps(opened, None, name)
 
 
-def _round(played: Round, before: Configuration, name: Namer) -> list[str]:
+def _describe_round(played: Round, before: Configuration, name: Namer) -> list[str]:
     after, faults = played.after, played.faults
     names = after.roster.names
     heading = f"round {after.round_number}, {after.now_us / 1_000_000:.2f} s: "
     if faults.cut:
         sides = [
-            _names(names, [each for each, side in enumerate(faults.cut) if side == wanted])
+            _join_names(names, [each for each, side in enumerate(faults.cut) if side == wanted])
             for wanted in (0, 1)
         ]
         heading += " | ".join(sides)
@@ -77,10 +77,10 @@ def _round(played: Round, before: Configuration, name: Namer) -> list[str]:
         may.setdefault(", ".join(name(each.value) for each in justified), []).append(instance)
     for values, who in may.items():
         lines.append(f"  {'everybody' if len(may) == 1 else ', '.join(who)} may decide {values}")
-    return lines + _happened(played, before, name)
+    return lines + _describe_steps(played, before, name)
 
 
-def _happened(played: Round, before: Configuration | None, name: Namer) -> list[str]:
+def _describe_steps(played: Round, before: Configuration | None, name: Namer) -> list[str]:
     """The steps of the instances in a round, equal ones on one line."""
     acts: dict[str, list[str]] = {}
     names = played.after.roster.names
@@ -89,8 +89,8 @@ def _happened(played: Round, before: Configuration | None, name: Namer) -> list[
             continue
         for timer in step.rung:
             acts.setdefault(f"the {timer} timer expires at", []).append(names[index])
-        for said in step.sent:
-            words = in_words(said.statement, name)
+        for outgoing in step.sent:
+            words = in_words(outgoing.statement, name)
             acts.setdefault(f"'{words}' is sent by", []).append(names[index])
         earlier = None if before is None else before.states[index].decided
         if step.state.decided is not None and earlier is None:
@@ -99,11 +99,13 @@ def _happened(played: Round, before: Configuration | None, name: Namer) -> list[
     mutation = played.faults.mutation
     if mutation is not None:
         receiver = "everybody" if mutation.receiver is None else names[mutation.receiver]
-        lines.append(f"  {names[mutation.sender]} lies to {receiver}: {_lie(played, name)}")
+        lines.append(
+            f"  {names[mutation.sender]} lies to {receiver}: {_describe_lie(played, name)}"
+        )
     return lines
 
 
-def _lie(played: Round, name: Namer) -> str:
+def _describe_lie(played: Round, name: Namer) -> str:
     """The changed statement, as it waits for its receivers."""
     mutation = played.faults.mutation
     step = None if mutation is None else played.steps[mutation.sender]
@@ -121,7 +123,7 @@ def _lie(played: Round, name: Namer) -> str:
     return "the change makes no difference"
 
 
-def _signed(rounds: Iterable[Round]) -> list[tuple[NodeId, Statement]]:
+def _collect_signed(rounds: Iterable[Round]) -> list[tuple[NodeId, Statement]]:
     """Everything that was said, lies included, in the order in which it was first heard."""
     heard: dict[tuple[NodeId, Statement], None] = {}
     for each in rounds:
@@ -133,5 +135,5 @@ def _signed(rounds: Iterable[Round]) -> list[tuple[NodeId, Statement]]:
     return list(heard)
 
 
-def _names(names: Sequence[str], indices: Iterable[int]) -> str:
+def _join_names(names: Sequence[str], indices: Iterable[int]) -> str:
     return ", ".join(names[index] for index in indices)
