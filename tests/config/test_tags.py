@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.analysis.quorums.scenario import scenario_trust
+from tclearn.analysis.quorums.inputs import scenario_trust
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Firewall, Partition, Silence
 from tclearn.config.load import parse, resolved_yaml

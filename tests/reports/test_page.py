@@ -8,8 +8,8 @@ import pytest
 from playwright.sync_api import Browser
 
 from tclearn import load_run, load_study
+from tclearn.analysis.quorums.inputs import scenario_trust
 from tclearn.analysis.quorums.report import analyse
-from tclearn.analysis.quorums.scenario import scenario_trust
 from tclearn.config.load import parse
 from tclearn.config.rng import stream
 from tclearn.consensus.quorums.analysis import never

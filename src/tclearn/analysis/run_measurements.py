@@ -36,7 +36,6 @@ class LedgerCounts:
     """Counts over the reference replica of a run."""
 
     replica: str
-    """Its name."""
     block_count: int
     """Valid blocks, including the genesis."""
     hospital_count: int

@@ -20,7 +20,6 @@ class Dimension:
     """One measure."""
 
     name: str
-    """Its name."""
     value: float | None
     """0 to 1; None if it was not measured."""
     formula: str

@@ -5,9 +5,14 @@ from dataclasses import fields
 from pathlib import Path
 from typing import Any, TypeVar
 
-from tclearn.analysis.quorums.inputs import attribute_named, deadlines, graph_of, time_limit_us
+from tclearn.analysis.quorums.inputs import (
+    attribute_named,
+    deadlines,
+    graph_of,
+    scenario_trust,
+    time_limit_us,
+)
 from tclearn.analysis.quorums.report import QuorumAnalysis, analyse
-from tclearn.analysis.quorums.scenario import scenario_trust
 from tclearn.analysis.replay.comparison import Comparison
 from tclearn.analysis.security_comparison import compare_with_security
 from tclearn.config.load import scenario_from

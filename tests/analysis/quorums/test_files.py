@@ -9,7 +9,7 @@ import pytest
 from tclearn.analysis.quorums.errors import TrustError
 from tclearn.analysis.quorums.files import read_organisations, read_trust_file
 from tclearn.analysis.quorums.graph import ORGANISATION, TrustGraph
-from tclearn.analysis.quorums.scenario import scenario_trust
+from tclearn.analysis.quorums.inputs import scenario_trust
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import load
 from tclearn.consensus.quorums.sets import QuorumSet

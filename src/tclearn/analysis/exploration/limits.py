@@ -18,9 +18,9 @@ class Limit:
     """The limits of a search that finds no violation."""
 
     cases: int | None = None
-    """After so many cases."""
+    """The most cases to play; None for no limit."""
     seconds: float | None = None
-    """After so much time."""
+    """The longest time to search; None for no limit."""
 
     def timer(self) -> Callable[[], bool]:
         """Start the clock, and return a function that says whether the time is up."""
@@ -32,7 +32,7 @@ def parse_limit(text: str) -> Limit:
     """Read a number of cases or a duration.
 
     Raises:
-        ExplorationError: It is neither.
+        ExplorationError: The text is neither.
     """
     digits = text.replace(",", "")
     if digits.isascii() and digits.isdigit():

@@ -28,7 +28,7 @@ _TRIES_MAX = 1000
 
 
 class ExplorationError(SimulationError):
-    """Something was asked to be explored that cannot be: a case, a limit or a system."""
+    """A case, a limit or a system is invalid for an exploration."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,12 +54,12 @@ class System:
 
     @property
     def led(self) -> bool:
-        """Whether one hospital goes first."""
+        """Whether the protocol has a leader."""
         return protocol_kind(self.protocol).turns is not None
 
     @property
     def in_turn(self) -> bool:
-        """Whether the others follow it one after the other, and not by lot."""
+        """Whether the leader rotates in a fixed order, rather than at random."""
         return protocol_kind(self.protocol).turns == "order"
 
 
@@ -123,7 +123,7 @@ def value_digests() -> tuple[Digest, ...]:
 
 
 def opening(system: System, leader: int | None) -> Begin:
-    """Open a slot that a hospital leads: the first view of PBFT, the first round of SCP's lots."""
+    """Open a slot in which a hospital leads PBFT's first view or SCP's first nomination."""
     hospitals = system.hospitals
     absent = digest(_LABEL, ["absent"])
     first = leader or 0
@@ -136,7 +136,7 @@ def opening(system: System, leader: int | None) -> Begin:
 
 
 def _find_leader_seed(system: System, slot: int, leader: NodeId) -> Digest:
-    """A seed of the lots under which a hospital alone leads as many as possible at first."""
+    """Find a seed under which the most hospitals take `leader` as their only first leader."""
     trust = Trust(system.quorum_sets)
     electorates = [Electorate.of(node, trust) for node in trust.nodes]
     best, most = digest(_LABEL, ["lots", 0]), -1

@@ -12,6 +12,7 @@ from tclearn.crypto.keys.identity import NodeId, natural
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import WHOLE
 from tclearn.simulation.runs.inputs import RunInputs
@@ -38,7 +39,6 @@ class ObserverRow:
     """The updates, sums and models that one observer recovers."""
 
     observer: str
-    """Its name."""
     updates: int
     """Single updates of other hospitals that it recovers."""
     updates_of: int
@@ -79,7 +79,7 @@ def observe(
     equals the recorded run.
 
     Raises:
-        ScenarioError: When ``data`` are others.
+        ScenarioError: `data` is not the data set of the run.
         StoreError: When ``run`` is not a run directory, a file cannot be read, or there is no room
             for the replay.
     """
@@ -226,3 +226,25 @@ def _read_traffic(tap: Wiretap, knowledge: Knowledge, session: _Session) -> tupl
 
     knowledge.read(messages())
     return knowledge, read * 1_000_000 // max(1, sum(frame.size for frame in tap.frames))
+
+
+def most_updates_read(tap: Wiretap, coalition: Coalition, directory: RunDirectory) -> int:
+    """Return the largest number of other hospitals' updates that one member opens.
+
+    A leader receives more than the others, so all members are tried.
+    """
+    epochs = {tuple(epochs_of(each)) for each in replica_directories(directory.path)} - {()}
+    counts = []
+    for node in coalition.nodes:
+        knowledge = Knowledge(coalition, frozenset([node]), tuple(epochs))
+        knowledge.read(_member_messages(tap, node))
+        counts.append(sum(author != node for _, author, _ in knowledge.updates))
+    return max(counts)
+
+
+def _member_messages(tap: Wiretap, node: NodeId) -> Iterator[Content]:
+    def session(one: str, other: str) -> SessionKeys | None:
+        is_party = node in (hospital_of(one), hospital_of(other))
+        return tap.session_of(one, other) if is_party else None
+
+    return (content for _, content in readable(tap.frames, session))

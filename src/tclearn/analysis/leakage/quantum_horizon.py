@@ -48,7 +48,7 @@ def read_years(stated: Sequence[str]) -> Years:
     """Read assumptions such as ``x25519=2035`` and ``ml-kem-768=never``.
 
     Raises:
-        ScenarioError: One is none.
+        ScenarioError: An assumption is malformed or names an unknown algorithm.
     """
     years = dict(DEFAULT)
     for each in stated:

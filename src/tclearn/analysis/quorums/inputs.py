@@ -8,6 +8,8 @@ from typing import Final
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import library, load
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
 from tclearn.config.units import PPM, parse_duration, parse_fraction
 from tclearn.consensus.quorums.analysis import (
     Deadline,
@@ -17,9 +19,8 @@ from tclearn.fl.text import formed
 
 from .errors import TrustError
 from .files import read_trust_file
-from .graph import ORGANISATION, TrustGraph
+from .graph import ORGANISATION, TrustGraph, TrustNode
 from .report import QUESTION_COUNT, NewDeadline
-from .scenario import scenario_trust
 
 HOSPITALS_MAX: Final = 200
 """The most hospitals for which quorum sets are proposed."""
@@ -112,3 +113,17 @@ def deadline(limit_us: int) -> Deadline:
     """Return a deadline that starts now."""
     end_ns = time.monotonic_ns() + 1000 * limit_us
     return lambda: time.monotonic_ns() > end_ns
+
+
+def scenario_trust(scenario: Scenario) -> TrustGraph:
+    """The trust graph that a run of the scenario would have."""
+    attributes: dict[str, dict[str, str]] = {each: {} for each in scenario.hospitals}
+    for tag, values in scenario.tags.items():
+        for value, names in values.items():
+            for name in names:
+                attributes[name][tag] = value
+    return TrustGraph(
+        scenario.name,
+        tuple(TrustNode(each, each, attributes[each]) for each in scenario.hospitals),
+        dict(declared_quorum_sets(scenario.protocol, scenario.hospitals)),
+    )

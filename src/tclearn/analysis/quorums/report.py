@@ -51,7 +51,6 @@ class QuorumAnalysis:
     """The answers to all questions about a trust graph."""
 
     graph: TrustGraph
-    """The analysed graph."""
     failed: frozenset[NodeId]
     """Nodes that are assumed to have failed."""
     satisfiable: frozenset[NodeId]
@@ -145,7 +144,6 @@ class QuorumAnswer:
     """The answer to one question."""
 
     question: Question
-    """The question."""
     core: frozenset[NodeId]
     """The nodes of the strongly connected components that contain a quorum."""
     intersection: bool | None = None

@@ -3,12 +3,15 @@
 torch and simpy take seconds to load: the modules that need them are imported when they are called.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tclearn.crypto.digest import Digest
+from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level
 from tclearn.ledger.audit.chains import ConvictionScope
+from tclearn.ledger.audit.consent import NEED_DATA
+from tclearn.ledger.audit.finding import worst
 from tclearn.ledger.audit.reference import reference_of
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.format.genesis import Genesis
@@ -29,7 +32,6 @@ class ChainReplicas:
     chain_id: Digest
     """Core hash of the genesis."""
     genesis: Genesis
-    """Its content."""
     replicas: list[Path] = field(default_factory=list)
     """Their folders."""
 
@@ -49,12 +51,12 @@ def audit_by_replay(
     Args:
         run: The run directory.
         level: How far to go.
-        progress: Called with what is being done, how far it is, and how far it goes.
-        data: The data that the run learned from, if they are not where they were.
+        progress: Receives the current task, the work done, and the total.
+        data: The data set of the run, if it has moved.
         anchored: The genesis that an anchor names, if there is one.
 
     Raises:
-        ScenarioError: When ``data`` are others.
+        ScenarioError: `data` is not the data set of the run.
         StoreError: When ``run`` is not a run directory, or there is no room for the replay.
     """
     tally = ReplayReportBuilder()
@@ -77,7 +79,7 @@ def audit_by_replay(
 
 
 def by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
-    """Group the replicas of a run by their genesis, first those that others are held against."""
+    """Group the replicas of a run by their genesis, the group of the reference replica first."""
     groups: dict[Digest, ChainReplicas] = {}
     reference = reference_of(run).directory
     main: Digest | None = None
@@ -98,7 +100,7 @@ def by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
 
 
 def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:
-    """The replicas that a replay is compared with; of others it is said that they are not."""
+    """The replicas that a replay is compared with; the others are reported as unchecked."""
     groups = by_genesis(run, tally)
     for group in groups[1:]:
         names = ", ".join(each.name for each in group.replicas)
@@ -109,7 +111,7 @@ def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:
 def inputs_of(
     run: Path, group: ChainReplicas, tally: ReplayReportBuilder, data: Path | None, *, alone: bool
 ) -> "RunInputs | None":
-    """The inputs that a genesis names; None, and why in the tally, where there are no such."""
+    """Rebuild the inputs that a genesis names; on failure None, with the reason in `tally`."""
     from tclearn.simulation.runs.inputs import SCENARIO_DIFFERS, IncomparableError, rebuild
 
     replicas, first = group.replicas, group.replicas[0]
@@ -136,3 +138,33 @@ def inputs_of(
         )
         return None
     return inputs
+
+
+def with_replay(
+    report: AuditReport,
+    run: Path,
+    options: AuditOptions,
+    progress: Progress,
+    data: Path | None,
+) -> AuditReport:
+    """Repeat the validations or the whole run, and merge the findings into the report."""
+    level: ReplayLevel = "L5" if options.level >= Level.L5 else "L4"
+    anchored = None if options.anchor is None else options.anchor.chain_id
+    replayed = audit_by_replay(run, level, progress, data, anchored)
+    judgements = [report.judgement]
+    if replayed.unchecked:
+        judgements.append(Judgement.INCOMPLETE)
+    if replayed.findings:
+        judgements.append(Judgement.INVALID)
+    retrained = replayed.counters.trainings and not replayed.unchecked
+    open_points = (each for each in report.not_ruled_out if not retrained or each not in NEED_DATA)
+    counts = asdict(replayed.counters)
+    if not replayed.counters.trainings:
+        del counts["trainings"]
+    return replace(
+        report,
+        judgement=worst(judgements),
+        findings=(*report.findings, *replayed.findings),
+        replayed=counts,
+        not_ruled_out=(*open_points, *replayed.unchecked),
+    )

@@ -31,10 +31,9 @@ Better = Literal["more", "less"]
 
 @dataclass(frozen=True, slots=True)
 class ComparisonRow:
-    """One thing, of every run."""
+    """One quantity, with its value in each run."""
 
     name: str
-    """The quantity that is compared."""
     unit: Unit
     """How its values are to be read."""
     values: tuple[Value, ...]
@@ -70,9 +69,9 @@ class Comparison:
     runs: tuple[str, ...]
     """Their directories."""
     sections: Mapping[str, tuple[ComparisonRow, ...]]
-    """The lines by what they are about."""
+    """The rows, by topic."""
     parting: ReplicaDivergence | None
-    """Of two runs."""
+    """Where the chains diverge; None unless there are two runs with a common replica."""
 
 
 def compare(runs: Sequence[RunResult]) -> Comparison:
@@ -251,7 +250,7 @@ def _length(value: Sized | None) -> int | None:
 
 
 def _find_divergence(first: Path, second: Path) -> ReplicaDivergence | None:
-    """Go along the first replica that both runs have; None where they share none."""
+    """Compare the first replica that both runs have; None if they share none."""
     try:
         pairs = common_replicas(subject_of(first), subject_of(second))
     except StoreError:

@@ -22,7 +22,7 @@ class ReplicaDivergence:
     height: int | None
     """The first height at which they differ; None where they do not."""
     sentence: str
-    """All of it in words."""
+    """The result in words."""
     field: Divergence | None = None
     """The first field of the blocks there that differs."""
     compared: bool = True
@@ -41,7 +41,7 @@ def common_replicas(first: AuditTarget, second: AuditTarget) -> Iterator[tuple[P
 
 
 def parting(first: Path, second: Path) -> ReplicaDivergence:
-    """Go along two replicas.
+    """Find the first block in which two replicas differ.
 
     Raises:
         StoreError: When one cannot be read.

@@ -41,9 +41,7 @@ class ReplicaPair:
     recorded_head: str | None
     """Core hash of that block, in hexadecimal."""
     replayed_height: int | None
-    """The same of the replay."""
     replayed_head: str | None
-    """The same of the replay."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,13 +101,13 @@ def replay(
 
     Args:
         run: The run directory.
-        progress: Called with what is being done, how far it is, and how far it goes.
+        progress: Receives the current task, the work done, and the total.
         timeline: Keeps what happened to some hospitals; where it has a last slot, the replay ends
             there.
-        data: The data that the run learned from, if they are not where they were.
+        data: The data set of the run, if it has moved.
 
     Raises:
-        ScenarioError: When ``data`` are others.
+        ScenarioError: `data` is not the data set of the run.
         StoreError: When ``run`` is not a run directory, a file cannot be read, or there is no room
             for the replay.
     """

@@ -12,7 +12,7 @@ from tclearn.ledger.errors import Violation
 ReplayLevel = Literal["L4", "L5"]
 """L4 judges the candidates again; L5 does that and replays the run."""
 Progress = Callable[[str, int, int], None]
-"""Called with what is being done, how far it is, and how far it goes."""
+"""Receives the current task, the work done, and the total."""
 
 
 @dataclass(slots=True)
@@ -40,7 +40,6 @@ class ReplayReport:
     unchecked: tuple[str, ...]
     """The checks that could not be made, with reasons. They show neither fault nor soundness."""
     counters: ReplayCounters
-    """How much was checked."""
 
 
 @dataclass(slots=True)
@@ -48,7 +47,6 @@ class ReplayReportBuilder:
     """Collects a report during an audit."""
 
     counters: ReplayCounters = field(default_factory=ReplayCounters)
-    """How much was checked so far."""
     _findings: list[Finding] = field(default_factory=list)
     _unchecked: dict[str, None] = field(default_factory=dict)
     _finding_counts: dict[str | None, int] = field(default_factory=dict)
@@ -83,7 +81,7 @@ class ReplayReportBuilder:
             self._findings.append(finding)
 
     def leave(self, sentence: str) -> None:
-        """Keep what could not be checked, once."""
+        """Record a check that could not be made; repetitions are dropped."""
         self._unchecked[sentence] = None
 
     def report(self) -> ReplayReport:

@@ -48,13 +48,13 @@ def replayed(
     stopped: Stopped = lambda: None,
     follower: Follower | None = None,
 ) -> Iterator[tuple[RunDirectory, Outcome]]:
-    """Run again what these inputs give; the directory is gone when this is left.
+    """Replay a run in a temporary directory, which is removed when the context exits.
 
     Args:
         inputs: The inputs of the run.
         progress: Receives the height that the replay has reached, and the last.
         stopped: Asked whether it has gone far enough.
-        follower: Looks on.
+        follower: Observes the steps, trace lines and messages of the replay.
 
     Raises:
         StoreError: When the replay cannot be written.
@@ -109,7 +109,7 @@ class _Comparison:
         self._whole = whole
 
     def compare(self, recorded: Path, replayed: Path) -> None:
-        """Go along two replicas to the first block in which they differ."""
+        """Compare two replicas up to the first block in which they differ."""
         name = recorded.name
         sound = (step for step in walk(replayed) if isinstance(step, ChainStep))
         for height, (ours, theirs) in enumerate(zip_longest(sound, walk(recorded))):
@@ -139,7 +139,7 @@ class _Comparison:
             self._tally.leave(f"{name}: an instance of the scenario without a replica")
 
     def find(self, name: str, expected: str, found: str, step: ChainStep | None = None) -> None:
-        """Report where a replica and its replay part."""
+        """Report a difference between a replica and its replay."""
         folder = f"{LEDGER_FOLDER}/{name}"
         self._tally.find(
             "L5",
@@ -161,7 +161,7 @@ class _Comparison:
         self.find(name, f"{divergence.field} {divergence.first}", divergence.second, theirs)
 
     def _report_early_end(self, name: str, height: int) -> None:
-        """A finished run has all that its replay has; of others, a part is what is to be found."""
+        """A replica that is shorter than its replay is a fault only if the run has finished."""
         if self._finished:
             self._tally.find(
                 "L5",

@@ -54,9 +54,7 @@ class Assessment:
     """The content of a verdict."""
 
     accept: bool
-    """The judgement."""
     reason: str
-    """Why."""
     scores: tuple[tuple[str, int], ...] = ()
     """Measurements behind it, in millionths, sorted by name."""
 
@@ -85,7 +83,7 @@ def revalidate(
         run: The run.
         replicas: The ledger directories of replicas with the genesis of ``inputs``.
         inputs: The inputs of the run.
-        tally: Added to.
+        tally: Collects the findings and counters.
         progress: Receives the bytes of ledger that were read, and their total.
         scope: The hospitals that the chain may convict.
     """
@@ -205,7 +203,7 @@ class _Replica:
         return True
 
     def _is_sum(self, before: ChainState, candidate: ModelCandidate) -> bool | None:
-        """Where norms are proven: whether the candidate is what was proven; None if untold."""
+        """Where norms are proven: whether the candidate is the proven sum; None if unreadable."""
         try:
             return self._cache.is_sum(before, candidate)
         except (BlobError, WeightsError, ProofError):

@@ -20,11 +20,11 @@ class Signers:
     """Follows a replica, together with the others that have its genesis."""
 
     def __init__(self, scope: ConvictionScope, others: Mapping[str, "Signers"]) -> None:
-        """Start.
+        """Start before the genesis.
 
         Args:
             scope: The hospitals that the chain may convict.
-            others: The same of each replica, by the name of its folder.
+            others: The `Signers` of each replica, by the name of its folder.
         """
         self._scope = scope
         self._others = others

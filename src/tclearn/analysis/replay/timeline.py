@@ -101,7 +101,7 @@ _STATED = ("slot", "value")
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """One thing that happened at a hospital."""
+    """One event at a hospital."""
 
     time_us: int
     """Simulated time."""
@@ -110,7 +110,6 @@ class Moment:
     slot: int
     """The slot that was open there, or the one decided last."""
     kind: Kind
-    """The kind of event."""
     words: Mapping[str, Word]
     """The rest: who, what, why; scores in millionths, digests by their beginnings."""
     line: int | None = None
@@ -122,7 +121,7 @@ class Timeline:
     """Keeps the moments of a replay, of some hospitals, up to a slot; a `Follower`."""
 
     instances: frozenset[str]
-    """Of whom."""
+    """The instances whose events are kept."""
     until: int | None = None
     """The last slot; None for all."""
     main_only: bool = False
@@ -143,7 +142,7 @@ class Timeline:
     def stepped(
         self, instance: str, time_us: int, event: Input, outputs: tuple[Output, ...]
     ) -> None:
-        """A node took an input in."""
+        """Record a node's input, and its outputs that the trace omits."""
         if instance not in self.instances:
             return
         if isinstance(event, Begin):
@@ -152,7 +151,7 @@ class Timeline:
             self._keep(time_us, instance, kind, words, None)
 
     def traced(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
-        """A line was added to the trace."""
+        """Record the event of a new trace line."""
         self._line += 1
         if instance not in self.instances:
             return
@@ -168,7 +167,7 @@ class Timeline:
             self._heights[instance] = height
 
     def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
-        """The trace says when it arrives."""
+        """Ignore a message that is sent: the trace records its delivery."""
 
     def _keep(
         self, time_us: int, at: str, kind: Kind, words: Mapping[str, Word], line: int | None

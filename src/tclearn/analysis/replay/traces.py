@@ -15,7 +15,7 @@ LINE_SIZE_MAX = 2**20
 
 @dataclass(frozen=True, slots=True)
 class TraceDivergence:
-    """Where two traces part."""
+    """The first line in which two traces differ."""
 
     line: int
     """Number of the line, from 1."""
@@ -32,7 +32,7 @@ class TraceComparison:
     line_count: int
     """Lines that are the same, from the first on."""
     parting: TraceDivergence | None
-    """Where they part; None where they do not."""
+    """The first difference; None if there is none."""
     recorded: str
     """SHA-256 of the recorded trace, in hexadecimal."""
 

@@ -26,7 +26,7 @@ Bars = Mapping[NodeId, AcceptanceThreshold]
 
 
 class ValidationCache:
-    """Answers what hospitals say of candidates; remembers the answers of one height."""
+    """Computes the hospitals' verdicts on candidates, and caches those of one height."""
 
     def __init__(
         self, judges: Mapping[NodeId, Judge], plan: TrainingPlan, blobs: BlobStore
@@ -125,7 +125,7 @@ class ValidationCache:
     def guarded(
         self, validation: Validation, candidate: ModelCandidate, before: ChainState
     ) -> Validation:
-        """The same after the check for recalled backdoors."""
+        """The validation after the check for recalled backdoors."""
         return guarded(validation, self._plan, self._file(candidate), before.triggers)
 
     def raised(self, bars: Bars, candidate: ModelCandidate) -> Bars:

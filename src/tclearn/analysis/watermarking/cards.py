@@ -34,7 +34,6 @@ class SuspectModel:
     """A model read from a file."""
 
     spec: ModelSpec
-    """Its architecture."""
     weights: Weights
     """Its parameters."""
 

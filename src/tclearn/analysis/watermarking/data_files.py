@@ -1,4 +1,4 @@
-"""Data files for watermarks and seals: images in an `.npz` file, or the cells of a table."""
+"""Data files for watermarks and signatures: images in an `.npz` file, or the cells of a table."""
 
 import io
 import math
@@ -44,7 +44,6 @@ class NumericTable:
     """The numbers of a table."""
 
     table: Table
-    """The source table."""
     values: NDArray[np.float64]
     """float64[n, d]; NaN where a cell holds no number."""
     digits: NDArray[np.int64]

@@ -1,4 +1,4 @@
-"""Key files of watermarks and seals."""
+"""Key files for the watermarks of models and data."""
 
 import secrets
 from pathlib import Path

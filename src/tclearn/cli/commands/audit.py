@@ -103,7 +103,7 @@ def audit(
         task = bar.add_task("auditing", total=ledger_size(subject.replicas))
         result = audit_run(directory, options, partial(bar.advance, task))
         if options.level >= Level.L4:
-            from tclearn.analysis.replay.levels import with_replay
+            from tclearn.analysis.replay.audit import with_replay
 
             result = with_replay(result, directory, options, bar.step, data)
     if evidence is None and report is not None and result.evidence:

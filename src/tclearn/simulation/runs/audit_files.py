@@ -25,7 +25,7 @@ def resume_points(path: Path) -> Mapping[str, Resume]:
     """Where an earlier audit ended, from its JSON report.
 
     Raises:
-        StoreError: When it is no report, or of an audit that found something.
+        StoreError: The file is not a report, or the audit had findings.
     """
     try:
         report = json.loads(read_input(path))

@@ -29,7 +29,7 @@ class DosingYardsticks:
 
 
 def dosing_yardsticks(cohort: "Cohort", learned: Mapping[str, int]) -> DosingYardsticks:
-    """Measure the yardsticks, given the return of each group under the learned policy."""
+    """Measure the baselines, given the return of each group under the learned policy."""
     from tclearn.fl.planning.baselines import best_returns, usual_returns
 
     patients, group = cohort.test_set, min(learned, key=learned.__getitem__)

@@ -35,9 +35,7 @@ class Entry:
     """A block of a replica."""
 
     block: Block
-    """The block."""
     core_hash: Digest
-    """Its core hash."""
     record: StoredRecord
     """Its place."""
     norm: NormRule | None
@@ -45,7 +43,7 @@ class Entry:
 
 
 def replica_directory(run: Path, replica: str | None) -> Path:
-    """The directory of a replica; where none is named, of the one that others are held against.
+    """The directory of a replica; by default, of the reference replica.
 
     Raises:
         StoreError: When there is none of that name.
@@ -66,7 +64,7 @@ def entries(directory: Path) -> Iterator[Entry]:
     """Yield the blocks of a replica; nothing but their form is checked.
 
     Raises:
-        StoreError: At the first record that is none.
+        StoreError: At the first malformed record.
     """
     norm = None
     try:
@@ -110,7 +108,6 @@ class ModelAt:
     """A model that was current at some time."""
 
     model: AcceptedModel
-    """The model."""
     state: ChainState
     """The chain at that time."""
     withdrawn_at: int | None

@@ -43,9 +43,8 @@ class RunInputs:
     """The inputs of a run."""
 
     scenario: Scenario
-    """Its scenario."""
     coalition: Coalition
-    """The coalition founded on it again."""
+    """The coalition, rebuilt from the scenario."""
 
     @property
     def judges(self) -> dict[NodeId, Judge]:
@@ -64,7 +63,7 @@ def rebuild(run: Path, genesis: Genesis, data: Path | None) -> RunInputs | tuple
     Raises:
         IncomparableError: When a file is missing or unusable, or the versions here are not those
             of the genesis.
-        ScenarioError: The data that the user named are others.
+        ScenarioError: `data` is not the data set of the run.
     """
     scenario = _read_scenario(run)
     _check_comparable(genesis, provenance())
@@ -95,7 +94,7 @@ def _salt_secrets(run: Path, scenario: Scenario) -> Mapping[NodeId, SaltSecrets]
 
 
 def _differences(coalition: Coalition, genesis: Genesis) -> Iterator[Violation]:
-    """Yield what the genesis says of data and first model that founding again does not give."""
+    """Yield the differences in data and first model between the genesis and a rebuilt one."""
     rebuilt = chain.start(coalition.genesis, coalition.chain_id).genesis
     ours, recorded = _data_commitments(rebuilt), _data_commitments(genesis)
     for what in sorted(ours.keys() | recorded.keys()):
@@ -123,7 +122,7 @@ def _read_scenario(run: Path) -> Scenario:
 
 
 def _check_comparable(genesis: Genesis, here: Provenance) -> None:
-    """Check that what replays a run is what ran it.
+    """Check that this installation has the versions and sources that made the run.
 
     Raises:
         IncomparableError: Other versions, kernels or sources may give other scores and models.

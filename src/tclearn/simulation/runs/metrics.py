@@ -93,19 +93,6 @@ def write_tables(outcome: Outcome, folder: Path) -> None:
         raise StoreError(f"cannot write the tables in {folder}: {error.strerror}") from None
 
 
-def remove_tables(folder: Path) -> None:
-    """Remove the tables that `write_tables` wrote, and nothing else.
-
-    Raises:
-        StoreError: When one cannot be removed.
-    """
-    try:
-        for name in COLUMNS:
-            (folder / f"{name}.csv").unlink(missing_ok=True)
-    except OSError as error:
-        raise StoreError(f"cannot remove the tables in {folder}: {error.strerror}") from None
-
-
 def _cells(name: str, row: object) -> list[object]:
     values = _VALUES[name]
     return [

@@ -64,7 +64,7 @@ def proven_words(norm_bound: float) -> str:
 
 
 def rule_words(rule: "NormRule") -> str:
-    """The same from the rule of a genesis; in integer units if its quantiser is unknown."""
+    """The guarantee of the rule in a genesis; in integer units if its quantiser is unknown."""
     clip = _CLIP.search(rule.quantiser)
     return proven_words(float.fromhex(clip[1])) if clip else f"integer {proven_words(rule.bound)}"
 

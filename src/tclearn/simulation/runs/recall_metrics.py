@@ -61,7 +61,6 @@ class ReadOnlyPeriod:
     """A time in which a hospital reached no quorum."""
 
     hospital: str
-    """Its name."""
     serves: int
     """The height of the model that it named for use."""
     since_us: int

@@ -38,13 +38,11 @@ class Rollback:
     """A request to go back to an earlier model, accepted or not."""
 
     notice: RollBackNotice
-    """The request."""
     height: int
     """The height of its record."""
     time_us: int
     """When it was proposed."""
     accepted: bool
-    """The decision."""
     votes: Mapping[str, tuple[NodeId, ...]]
     """The verdicts in this replica: `checked`, `trusted`, `for` without a basis, or `against`."""
     models: tuple[ModelFile, ModelFile]

@@ -54,7 +54,7 @@ class RunResult(Displayable):
         self.summary = summary
         """``run.json``: what the run says of itself."""
         self.facts = facts
-        """The same, with names and types."""
+        """The summary as typed values."""
         self.stopped_by = stopped_by
         """The signal that interrupted it, as far as this process knows."""
         self.anchor = anchor
@@ -184,14 +184,14 @@ class RunResult(Displayable):
 
 
 RunResults = RunResult
-"""The name that it had."""
+"""The former name of `RunResult`."""
 
 
 def load_run(directory: str | Path) -> RunResult:
     """Open a run directory.
 
     Raises:
-        ReportError: When it is none, or what it says of itself cannot be read.
+        ReportError: It is not a run directory, or its summary cannot be read.
     """
     path = Path(directory)
     stated = read_stated(path)

@@ -21,7 +21,7 @@ def inputs_to_go_on(run: Path, data: Path | None) -> RunInputs:
 
     Raises:
         ReportError: There is no such run.
-        ScenarioError: The data that the user named are others.
+        ScenarioError: `data` is not the data set of the run.
         StoreError: It cannot: the run has ended, has no barrier, or other versions made it.
     """
     if read_summary(run).status == Ending.FINISHED:

@@ -66,18 +66,18 @@ class StopSource(Protocol):
 
 
 Stopping = Callable[[], AbstractContextManager[StopSource]]
-"""Entered once a run has begun to write: from then on it is asked to stop, and not just ended."""
+"""Entered when a run begins to write, so that a signal stops it cleanly between events."""
 
 
 def _ignore_progress(_: "RoundRow") -> None:
-    """Nobody looks on."""
+    """The default callback, which shows no progress."""
 
 
 class _NoSignal:
-    """Nothing stops the run."""
+    """The default `StopSource`, which never stops a run."""
 
     def signal(self) -> None:
-        """None came."""
+        """Return None: no signal is ever received."""
 
 
 def _never_stop() -> AbstractContextManager[StopSource]:
@@ -154,7 +154,7 @@ def resume(
     stopping: Stopping = _never_stop,
     data: Path | None = None,
 ) -> RunResult:
-    """Go on with a run that was stopped or killed, from its last barrier to its end.
+    """Resume a run that was stopped or killed, from its last barrier to its end.
 
     Args:
         out: Its directory.
@@ -164,7 +164,7 @@ def resume(
 
     Raises:
         ReportError: There is no such run.
-        ScenarioError: The data are others.
+        ScenarioError: `data` is not the data set of the run.
         StoreError: The run has ended, has no barrier, or was made by other versions.
     """
     from .resuming import inputs_to_go_on
@@ -179,7 +179,7 @@ def go_on(
     *,
     stopping: Stopping = _never_stop,
 ) -> RunResult:
-    """Do the same with inputs that were read already."""
+    """Resume a run whose inputs have already been read."""
     directory, earlier = RunDirectory(out), read_summary(out)
     with stopping() as stop:
         barrier = directory.go_back()
@@ -200,7 +200,7 @@ def _execute(
     stop: StopSource,
     barrier: Barrier | None = None,
 ) -> RunResult:
-    """Play a run, or the rest of one, and write down what came out."""
+    """Simulate a run, or the rest of one, and write its results."""
     from ..coalition.run import simulate
     from .drill_measures import measure_drill, read_only_periods
     from .metrics import write_tables
@@ -266,7 +266,7 @@ def _screen(scenario: Scenario, coalition: "Coalition", outcome: "Outcome") -> "
 
 @contextmanager
 def _record_failure(directory: RunDirectory, beginning: Summary) -> Iterator[None]:
-    """Write down why a run failed, and say that what it recorded before is still there."""
+    """Record why a run failed, and add a note that its earlier blocks are still on disk."""
     failure: Exception
     try:
         yield
@@ -336,5 +336,5 @@ def _by_text(numbers: Mapping[int, int]) -> dict[str, int]:
 
 
 def _finite(number: float | None) -> float | None:
-    """A number as JSON knows numbers."""
+    """Replace NaN and infinities, which JSON lacks, by None."""
     return number if number is not None and isfinite(number) else None

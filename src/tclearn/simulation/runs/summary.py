@@ -45,7 +45,6 @@ class ReplicaEnd:
     """The last block of a replica."""
 
     height: int
-    """Its height."""
     chain_head: str
     """Its core hash, in hexadecimal."""
 
@@ -140,7 +139,6 @@ class Summary:
     status: str
     """``running``, ``failed``, or why it stopped: `simulation.engine.findings.Ending`."""
     scenario: str | None = None
-    """The name of the scenario."""
     seed: int | None = None
     """The master seed."""
     started: str | None = None
@@ -150,7 +148,6 @@ class Summary:
     sources: str | None = None
     """Digest of the sources of tclearn."""
     signatures: Signatures | None = None
-    """How hospitals sign."""
     chain_id: str | None = None
     """Core hash of the genesis."""
     repeat: str | None = None
@@ -274,10 +271,10 @@ def read_stated(run: Path) -> dict[str, Any]:
 
 
 def summary_of(stated: Mapping[str, Any], run: Path) -> Summary:
-    """Return ``run.json`` with names and types; keys of other versions are passed over.
+    """Return ``run.json`` with names and types; keys of other versions are ignored.
 
     Raises:
-        ReportError: A value is none of its key.
+        ReportError: A value has the wrong type.
     """
     try:
         return _reader().validate_python(stated)
@@ -288,7 +285,7 @@ def summary_of(stated: Mapping[str, Any], run: Path) -> Summary:
 
 
 def read_summary(run: Path) -> Summary:
-    """Return what a run says of itself.
+    """Read and validate the summary of a run.
 
     Raises:
         ReportError: There is no such run, or the file is damaged.
@@ -297,7 +294,7 @@ def read_summary(run: Path) -> Summary:
 
 
 def stated_by(run: Path) -> Summary:
-    """Return the same, where nothing rests on it: the status is ``unknown`` if it is damaged."""
+    """Read the summary of a run; if it is missing or damaged, the status is ``unknown``."""
     try:
         return read_summary(run)
     except ReportError:

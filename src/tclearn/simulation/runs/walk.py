@@ -22,9 +22,7 @@ class ChainStep:
     """One sound block of a replica."""
 
     block: Block
-    """The block."""
     core_hash: Digest
-    """Its core hash."""
     before: ChainState | None
     """The chain before it; None before the genesis."""
     after: ChainState
@@ -44,7 +42,6 @@ class Broken:
     height: int
     """Height of the block that is not sound."""
     violation: Violation
-    """Why."""
 
 
 def walk(directory: Path) -> Iterator[ChainStep | Broken]:

@@ -1,8 +1,8 @@
 """Captures all messages between hospitals as the bytes on the wire.
 
-Where the scenario seals messages, every two instances have a session (`crypto.channel`) from a real
-handshake. Its secrets follow from the scenario's seed, as all keys of a simulation do: an observer
-is given the keys that it would have, and opens the bytes with them.
+Where the scenario encrypts messages, every two instances have a session (`crypto.channel`) from a
+real handshake. Its secrets follow from the scenario's seed, as all keys of a simulation do: an
+observer is given the keys that it would have, and opens the bytes with them.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -69,7 +69,7 @@ class Exchange:
     """The handshake of a session, as it was on the wire."""
 
     link: Link
-    """The owner of the session."""
+    """The chain, epoch, instances and cipher suite of the session."""
     offered: bytes
     """The first message."""
     answered: bytes
@@ -82,11 +82,11 @@ class Wiretap:
     def __init__(
         self, seed: int, chain: Digest, keys: Mapping[NodeId, PrivateKey], suite: Suite | None
     ) -> None:
-        """Hear nothing yet.
+        """Start without any traffic.
 
         Args:
-            seed: The scenario's.
-            chain: The coalition.
+            seed: The scenario's seed.
+            chain: The chain id.
             keys: The voting keys of the hospitals, which sign handshakes.
             suite: The cipher suite of the messages; None for plaintext.
         """
@@ -105,10 +105,10 @@ class Wiretap:
         """Ignore events inside a hospital: they are not on the wire."""
 
     def traced(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
-        """Nor is what a trace says."""
+        """Ignore trace lines: they are not on the wire."""
 
     def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
-        """A message leaves its sender."""
+        """Encode a message, encrypt it if the run does, and record its frame."""
         body = encode(on_the_wire(message))
         records: tuple[bytes, ...] = ()
         if self._suite is not None:
@@ -142,7 +142,7 @@ class Wiretap:
 
     def _shake_hands(self, low: str, high: str) -> SessionKeys:
         if self._suite is None:
-            raise SimulationError("expected a run that seals its messages")
+            raise SimulationError("expected a run that encrypts its messages")
         link = Link(self._chain, _EPOCH, NodeId(low), NodeId(high), self._suite)
         pending = offer(link, self._secret("offer", low, high), self._key(low))
         secret, offerer = self._secret("answer", low, high), self._key(low).public_key

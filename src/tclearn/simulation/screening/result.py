@@ -78,5 +78,5 @@ class Screening:
     """How often the result was wrong; None in runs of versions that did not count it."""
 
     def as_json(self) -> dict[str, Any]:
-        """Return it as JSON has it."""
+        """Return the result as JSON values."""
         return asdict(self) | {"sees": {role: list(what) for role, what in self.sees.items()}}

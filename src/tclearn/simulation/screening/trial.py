@@ -148,7 +148,7 @@ class _Artefacts:
 def _screen_patient(
     form: ScorerShape, scorer: Scorer, record: Features, rng: np.random.Generator, costs: Costs
 ) -> tuple[float, _Artefacts]:
-    """Screen one patient; the score, and what was made on the way."""
+    """Screen one patient; return the score, and all keys and ciphertexts."""
     with _timed(costs, "keys_ms"):
         key = CkksKey(form.parameters)
         public, evaluation = key.public_key(), key.evaluation_keys(form.steps)

@@ -3,8 +3,7 @@
 from dataclasses import dataclass
 from functools import partial
 
-from tclearn.analysis.leakage.matrix import ObserverRow, matrix_of, tap_of
-from tclearn.analysis.leakage.members import most_updates_read
+from tclearn.analysis.leakage.matrix import ObserverRow, matrix_of, most_updates_read, tap_of
 from tclearn.analysis.replay.rerun import replayed
 from tclearn.simulation.coalition.bootstrap import found
 from tclearn.simulation.runs.inputs import RunInputs

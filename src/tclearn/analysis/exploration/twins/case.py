@@ -1,13 +1,13 @@
-"""A case: one small thing that can go wrong in one slot, and its textual id.
+"""A case: the twins, partitions and mutation of one slot, and its textual id.
 
     l1/t4/AABBA/x3/00110/-/01010/m2.5.3.7
-    |  |  |     |  |     | |     a changed message: said in round 2 by instance 5 to instance 3
+    |  |  |     |  |     | |     a changed message: sent in round 2 by instance 5 to instance 3
     |  |  |     |  |     | |     (0 for everybody), variant 7
     |  |  |     |  |     | who is on which side of the cut in rounds 7 to 9
     |  |  |     |  |     nobody is cut off in rounds 4 to 6
     |  |  |     |  who is on which side of the cut in rounds 1 to 3
     |  |  |     each of these lasts 3 rounds (absent if 1; x3+9 if the last one lasts 9)
-    |  |  what each instance is justified of: the hospitals in order, then the twins
+    |  |  the value justified at each instance: the hospitals in order, then the twins
     |  which hospitals run twice (t0 for none)
     which hospital leads (l0 for none)
 
@@ -45,9 +45,9 @@ class Mutation:
     """One message of a twinned hospital that is changed in one field."""
 
     round_number: int
-    """The round in which it is said; 0 for what is said when the slot opens."""
+    """The round in which it is sent; 0 is the opening of the slot."""
     sender: int
-    """The instance that says it, from 0."""
+    """The instance that sends it, from 0."""
     receiver: int | None
     """The instance that gets the changed one, from 0; None if all do."""
     variant: int
@@ -63,7 +63,7 @@ class Case:
     twins: tuple[int, ...]
     """The hospitals that run twice, ascending, from 0."""
     values: tuple[int, ...]
-    """The value that each instance is justified of: the hospitals, then the twins."""
+    """The value justified at each instance: the hospitals, then the twins."""
     cuts: tuple[Cut, ...] = ()
     """One cut after the other, up to the last one that cuts anybody off."""
     span: int = 1
@@ -102,7 +102,7 @@ class Case:
 
 
 def canonical(case: Case) -> Case:
-    """The same case as it is always written."""
+    """Return the canonical form of a case, which equivalent cases share."""
     cuts = [_normalise_cut(cut) for cut in case.cuts]
     while cuts and not cuts[-1]:
         cuts.pop()
@@ -129,7 +129,7 @@ def parse_case(text: str, hospital_count: int, *, led: bool) -> Case:
         led: Whether the protocol has a leader.
 
     Raises:
-        ExplorationError: It is none, or none of such a system.
+        ExplorationError: The text is not an id, or does not fit this system.
     """
     match = _ID.fullmatch(text)
     if match is None:

@@ -38,7 +38,6 @@ class Roster:
     names: tuple[str, ...]
     """Their names: the hospitals, then the twins."""
     hospitals: tuple[NodeId, ...]
-    """Their hospitals."""
     honest: tuple[int, ...]
     """Those whose hospital runs once."""
     peers: tuple[tuple[int, ...], ...]
@@ -50,9 +49,7 @@ class Configuration:
     """The state of a case after a round. Equal configurations are one object."""
 
     roster: Roster
-    """The instances."""
     states: tuple[State, ...]
-    """The state of each instance."""
     mail: tuple[Mail, ...]
     """The pending messages of each."""
     now_us: int
@@ -60,7 +57,6 @@ class Configuration:
     round_number: int
     """Its number; 0 is the opening."""
     violation: Violation | None
-    """The violation, if there is one."""
     next: dict[Hashable, "Configuration"] = field(default_factory=dict)
     """The next configuration, by the faults of the next round."""
     end: "Configuration | None" = None
@@ -73,7 +69,7 @@ class Configuration:
 
     @property
     def over(self) -> bool:
-        """Whether nothing that matters is left to happen."""
+        """Whether the case has ended: violated, decided, idle, or at the limit of rounds."""
         if self.violation is not None or not self.undecided:
             return True
         idle = not any(self.mail) and not any(state.timers for state in self.states)
@@ -93,7 +89,7 @@ class RoundFaults:
 
 
 PLAIN = RoundFaults()
-"""A round of which nothing is to be said."""
+"""A round without faults."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,4 +102,3 @@ class Round:
     steps: tuple[Step | None, ...]
     """The step of each; None if it had no input."""
     after: Configuration
-    """The configuration after it."""

@@ -1,4 +1,4 @@
-"""One instance of a case: the runtime's host, stepped and restored on demand.
+"""One instance of a case: the simulation engine's host, stepped and restored on demand.
 
 No time passes within a step. Messages are kept for the next round, and timers expire when the round
 says so. The values to agree on are assigned.
@@ -46,7 +46,7 @@ from tclearn.simulation.engine.trace import Word
 from ..system import System
 
 _EXPIRIES_MAX = 1000
-"""Timers that may run out at one time at one instance: more would be a fault of the protocol."""
+"""The most timers that expire at once at one instance; more indicate a faulty protocol."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -79,11 +79,9 @@ class InstanceSnapshot:
     """The state of an instance between two rounds."""
 
     hospital: NodeId
-    """Its hospital."""
     slot: int
     """The open slot."""
     node: Hashable
-    """Its node."""
     timers: tuple[Due, ...]
     """Its timers, in order of expiry."""
     decided: Digest | None
@@ -97,7 +95,7 @@ class InstanceSnapshot:
 
 
 class AssignedValues(MemoryPayload):
-    """A `runtime.payload.Payload` whose justified values are assigned from outside."""
+    """An `engine.payload.Payload` whose justified values are assigned from outside."""
 
     def __init__(self, hospital: NodeId, opening: Opening) -> None:
         self.slot = opening.slot
@@ -122,19 +120,19 @@ class AssignedValues(MemoryPayload):
         return Finished(self.slot + 1, helps=True)
 
     def describe(self, message: Message) -> Mapping[str, Word] | None:
-        """Nobody keeps a trace."""
+        """Return None: an exploration writes no trace."""
         return None
 
     def handle(self, sender: str, message: Message) -> Effects:
-        """Give the node what came."""
+        """Pass the delivered inputs on to the node."""
         return message.events if isinstance(message, Inputs) else ()
 
     def due(self, key: str, slot: int | None) -> Effects:
-        """Nothing was asked for."""
+        """Do nothing: this payload sets no timers."""
         return ()
 
     def record(self, statement: Statement) -> None:
-        """Keep a statement, and look whether it contradicts an earlier one."""
+        """Record a statement, and check it against the earlier ones."""
         for earlier in self.signed:
             reason = contradiction(earlier, statement)
             if reason is not None:
@@ -143,7 +141,7 @@ class AssignedValues(MemoryPayload):
             self.signed.append(statement)
 
     def said(self) -> Sequence[Statement]:
-        """Nothing: no instance crashes."""
+        """Return no statements to recover: instances never crash."""
         return ()
 
     def wrap(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Outgoing:
@@ -155,23 +153,23 @@ class AssignedValues(MemoryPayload):
         return self.wrap(statement, supporting, again=again)
 
     def values(self) -> Sequence[Digest]:
-        """None that a liar would name."""
+        """Return no values: mutations choose theirs between two rounds."""
         return ()
 
     def validate(self, candidate: Digest) -> tuple[Cost, Validated] | None:
-        """There are no candidates."""
+        """Return None: a case has no candidates to validate."""
         return None
 
     def accuse(self, accusation: Accuse) -> None:
-        """Note whom the node has caught."""
+        """Record the hospital that the node accuses of equivocation."""
         self.accused.add(accusation.node)
 
     def decided(self, value: Digest) -> Effects:
-        """A decision is all there is to show."""
+        """Do nothing: there is no ledger to append the decision to."""
         return ()
 
     def serve(self, request: SyncRequest) -> tuple[Cost, None]:
-        """Nobody asks."""
+        """Return no answer: a case has no state sync."""
         return NO_COST, None
 
 
@@ -188,7 +186,7 @@ class StoppedClock:
 
 
 class Outbox:
-    """The network of one instance: keeps what it says."""
+    """The network of one instance, which only collects the messages that it sends."""
 
     def __init__(self) -> None:
         self.sent: list[Outgoing] = []
@@ -212,11 +210,11 @@ class Outbox:
         size_bytes: int,
         slot: int | None = None,
     ) -> None:
-        """Keep a message; who gets it is for the round to say."""
+        """Collect a message; the round decides who receives it."""
         self.sent.append(message)
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
-        """Nothing is counted."""
+        """Report no traffic: an exploration does not count it."""
         return {}
 
     def worst_loss(self) -> float:
@@ -224,12 +222,12 @@ class Outbox:
         return 0.0
 
     def total(self) -> Traffic:
-        """Nothing is counted."""
+        """Report no traffic: an exploration does not count it."""
         return Traffic()
 
 
 class Instance:
-    """A host that can be set back."""
+    """A host that can be restored to a snapshot."""
 
     def __init__(
         self, hospital: NodeId, node: Restorable, begin: Begin, values: Iterable[Digest]
@@ -250,7 +248,7 @@ class Instance:
         self._run_checked(self._host.start)
 
     def restore(self, snapshot: InstanceSnapshot) -> None:
-        """Stand where an instance of this hospital stood."""
+        """Restore the state of any instance of this hospital."""
         payload = self._payload
         payload.decision, payload.broken = snapshot.decided, snapshot.broken
         payload.signed, payload.accused = list(snapshot.signed), set(snapshot.accused)
@@ -259,7 +257,7 @@ class Instance:
         self._host.restore(snapshot.slot, snapshot.timers, decided=snapshot.decided is not None)
 
     def play(self, now_us: int, parcels: Iterable[Inputs]) -> tuple[str, ...]:
-        """Take in what arrives, then let the timers run out that are due; their names."""
+        """Deliver the inputs, then expire the timers that are due and return their names."""
         self._clock.now_us = now_us
         expired: list[str] = []
 
@@ -293,7 +291,7 @@ class Instance:
         return snapshot, sent
 
     def _run_checked(self, act: Callable[[], None]) -> None:
-        """Note where a node's own check of what its rules keep true fails."""
+        """Run an action, and record a failure of the node's internal invariants."""
         try:
             act()
         except ConsensusError as error:
@@ -315,7 +313,7 @@ class State:
 
     @property
     def hospital(self) -> NodeId:
-        """Its hospital."""
+        """The hospital under whose key the instance runs."""
         return self.snapshot.hospital
 
     @property
@@ -354,11 +352,10 @@ class Step:
     """The step of an instance in a round."""
 
     state: State
-    """Its new state."""
     sent: tuple[Outgoing, ...]
     """Its broadcasts."""
     rung: tuple[str, ...]
-    """The timers that ran out."""
+    """The timers that expired."""
 
 
 class States:
@@ -388,7 +385,7 @@ class States:
         return step
 
     def step(self, state: State, now_us: int, parcels: tuple[Inputs, ...]) -> Step:
-        """Give an instance what arrives, then let the timers run out that are due."""
+        """Deliver inputs to an instance, then expire the timers that are due."""
         key = (now_us, parcels)
         step = state.steps.get(key)
         if step is None:

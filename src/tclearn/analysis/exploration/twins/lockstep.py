@@ -262,7 +262,7 @@ class Lockstep:
 
 
 def _mutation_in(case: Case, number: int) -> Mutation | None:
-    """The mutation of what is said in a round, if the case has one there."""
+    """The case's mutation, if it applies to the messages of this round."""
     mutation = case.mutation
     return mutation if mutation is not None and mutation.round_number == number else None
 

@@ -21,8 +21,8 @@ from .space import Space
 BATCH = 4096
 """Cases that are sorted before they are played, so that neighbours have more in common."""
 FAIR_BATCH = 32
-"""The same under a limit of time, which is looked at between batches only: what a limit cut off of
-a sorted batch would be no fair draw."""
+"""The batch size under a time limit. The limit is checked only between batches, because a part of
+a sorted batch would be a biased sample."""
 _PROGRESS_EVERY = 64
 """The number of cases between two progress reports."""
 
@@ -144,7 +144,7 @@ def _minimise_case(
 
 
 def _cases(space: Space, seed: int, limit: Limit) -> Iterator[Case]:
-    """The cases to play: all of them in order, or as many as the limit says, drawn by lot."""
+    """The cases to play: all of them in order, or a random sample as large as the limit."""
     whole = limit.seconds is None and (limit.cases is None or limit.cases >= space.size)
     numbers = iter(range(space.size)) if whole else _draw_numbers(space.size, seed, limit.cases)
     size = BATCH if limit.seconds is None else FAIR_BATCH

@@ -59,7 +59,6 @@ class _Group:
     """Interchangeable hospitals."""
 
     members: tuple[int, ...]
-    """The hospitals."""
     twinned: bool
     """Whether each runs twice."""
     kinds: int
@@ -79,7 +78,7 @@ class _Setting:
     fixed: int
     """The hospital whose first instance is on side 0."""
     fixed_values: int
-    """How many values that instance may be justified of."""
+    """The number of values that may be justified at that instance."""
     groups: tuple[_Group, ...]
     """Everybody else."""
     mutations: int

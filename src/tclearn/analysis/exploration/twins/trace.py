@@ -124,7 +124,7 @@ def _describe_lie(played: Round, name: Namer) -> str:
 
 
 def _collect_signed(rounds: Iterable[Round]) -> list[tuple[NodeId, Statement]]:
-    """Everything that was said, lies included, in the order in which it was first heard."""
+    """All statements that were sent, lies included, in the order of their first appearance."""
     heard: dict[tuple[NodeId, Statement], None] = {}
     for each in rounds:
         for waiting in each.after.mail:
