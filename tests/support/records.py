@@ -2,7 +2,7 @@
 
 from hypothesis import strategies as st
 
-from tclearn.analysis.replay.levels import with_replay
+from tclearn.analysis.replay.audit import with_replay
 from tclearn.config.load import parse
 from tclearn.ledger.audit import AuditOptions, Level, audit_run
 from tclearn.simulation.runs.walk import walk

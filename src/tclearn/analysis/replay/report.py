@@ -75,9 +75,9 @@ class ReplayReportBuilder:
         """
         self._finding_counts[node] = self._finding_counts.get(node, 0) + 1
         if self._finding_counts[node] <= FINDING_COUNT_MAX:
-            code, expected, found = violation.code, violation.expected, violation.found
+            code, expected, actual = violation.code, violation.expected, violation.found
             place = (code, level, node, height, file, offset)
-            finding = Finding(*place, expected, found, culprits)
+            finding = Finding(*place, expected, actual, culprits)
             self._findings.append(finding)
 
     def leave(self, sentence: str) -> None:

@@ -138,12 +138,12 @@ class _Comparison:
         else:
             self._tally.leave(f"{name}: an instance of the scenario without a replica")
 
-    def find(self, name: str, expected: str, found: str, step: ChainStep | None = None) -> None:
+    def find(self, name: str, expected: str, actual: str, step: ChainStep | None = None) -> None:
         """Report a difference between a replica and its replay."""
         folder = f"{LEDGER_FOLDER}/{name}"
         self._tally.find(
             "L5",
-            Violation("REPLAY_DIFFERS", expected, found),
+            Violation("REPLAY_DIFFERS", expected, actual),
             node=name,
             height=None if step is None else step.after.height,
             file=folder if step is None else str(step.file.relative_to(self._run)),

@@ -20,8 +20,8 @@ from .errors import MarkError
 
 def fitted_in(scenario: Scenario, run: Path) -> Fitted | None:
     """Return the preprocessing of a run; None if its data were not found."""
-    there = with_data(scenario, run, None)
-    return None if there is None else fitted_by(there)
+    with_files = with_data(scenario, run, None)
+    return None if with_files is None else fitted_by(with_files)
 
 
 def as_onnx(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) -> bytes:
@@ -50,7 +50,7 @@ def _spec(scenario: Scenario, run: Path, file: bytes) -> ModelSpec:
     """The architecture; that of a module depends on the shape of the data."""
     if not isinstance(scenario.model, CnnModel | ModuleModel):
         return spec_of(file)
-    there = with_data(scenario, run, None)
-    if there is None:
+    with_files = with_data(scenario, run, None)
+    if with_files is None:
         raise MarkError(f"the data of {run} were not found, and the model depends on their format")
-    return architecture(scenario.model, divided(there))
+    return architecture(scenario.model, divided(with_files))

@@ -149,12 +149,12 @@ def _with_files(run: Path, scenario: Scenario, data: Path | None) -> Scenario:
     fault = check_files(scenario.network, scenario.hospitals)
     if fault is not None:
         raise IncomparableError(f"a file of the scenario cannot be used: {fault[1]}")
-    there = with_data(scenario, run, data)
-    if there is None:
+    with_files = with_data(scenario, run, data)
+    if with_files is None:
         digests, files = scenario.data.digests, scenario.data.files
         wanted = ", ".join(f"{files[site].name}, SHA-256 {each}" for site, each in digests.items())
         raise IncomparableError(f"the data were not found ({wanted}); give their path with --data")
-    return there
+    return with_files
 
 
 def _data_commitments(genesis: Genesis) -> dict[str, Digest]:

@@ -83,8 +83,8 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
 
     from ..coalition.learning.architecture import architecture
 
-    there = with_data(scenario, run, None)
-    if there is None:
+    with_files = with_data(scenario, run, None)
+    if with_files is None:
         files = ", ".join(str(file) for file in scenario.data.files.values())
         raise ReportError(
             f"{run}: the data define the model's inputs, and they were not found: {files}"
@@ -93,5 +93,5 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
     if isinstance(scenario.model, LogisticModel | MlpModel):
         spec = spec_of(file)
     else:
-        spec = architecture(scenario.model, divided(there))
-    return Prepared(fitted_by(there), as_module(spec, from_bytes(spec, file))).eval()
+        spec = architecture(scenario.model, divided(with_files))
+    return Prepared(fitted_by(with_files), as_module(spec, from_bytes(spec, file))).eval()

@@ -34,12 +34,12 @@ def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str,
     """Screen the test set of a run with its accepted model."""
     pin()
     scenario, source = unpacked(run), recorded_model(run)
-    there = with_data(scenario, run, None)
-    if there is None:
+    with_files = with_data(scenario, run, None)
+    if with_files is None:
         raise ScenarioError(
             f"the data of {run} were not found; restore them to their original path"
         )
-    cohort = divided(there)
+    cohort = divided(with_files)
     return scenario.name, screen_test_set(cohort, source.file, count, scenario.seed, advance)
 
 
