@@ -24,6 +24,8 @@ from .checkout import ROOT, checked_out, existing_folder, megabytes, python, tcl
 PAGE: Final = ROOT / "docs" / "performance.md"
 RELEASE: Final = "a3abdcc"
 """Release 0.1.0, the default baseline."""
+SOURCE_FOLDERS: Final = ("src", "consensus", "crypto", "fl", "ledger", "scenarios", "tclearn")
+"""Where this version and the earlier ones keep their modules."""
 REPEATS: Final = 5
 LONG: Final = frozenset({"wide", "ed25519", "long", "table"})
 """The workloads that are measured once."""
@@ -137,13 +139,13 @@ def rows_of(workload: Workload, checkouts: Sequence[Path], repeats: int) -> Iter
 
     They alternate, so that both meet the same load on the machine.
     """
-    found: dict[tuple[str, str], list[float]] = {}
+    minima: dict[tuple[str, str], list[float]] = {}
     for side, checkout in repeats * [*enumerate(checkouts)]:
         for name, value, unit in workload(checkout):
-            least = found.setdefault((name, unit), len(checkouts) * [inf])
+            least = minima.setdefault((name, unit), len(checkouts) * [inf])
             least[side] = min(least[side], value)
-    for (name, unit), least in found.items():
-        cells = [f"{_rounded(each)} {unit}" for each in least]
+    for (name, unit), least in minima.items():
+        cells = [f"{_format_figure(each)} {unit}" for each in least]
         ratios = [f"{least[0] / each:.2f}" for each in least[1:]]
         yield f"| {' | '.join([name, *cells, *ratios])} |"
 
@@ -152,9 +154,7 @@ def tables(options: argparse.Namespace, baseline: Path | None) -> Iterator[tuple
     """Yield lines of Markdown as they are measured, each with the name of its table."""
     checkouts = [ROOT, *filter(None, [baseline])]
     for checkout in checkouts:
-        packages = (
-            checkout / name for name in ("consensus", "crypto", "fl", "ledger", "scenarios")
-        )
+        packages = filter(Path.is_dir, (checkout / name for name in SOURCE_FOLDERS))
         python(checkout, "-m", "compileall", "-q", *packages)
     columns = ["work", "this version", *([baseline.name, "ratio"] if baseline else [])]
     yield "workloads", f"| {' | '.join(columns)} |\n|{'---|' * len(columns)}"
@@ -177,7 +177,7 @@ def with_table(page: str, name: str, table: str) -> str:
     return f"{before}{mark}{table.strip()}\n" + re.sub(r"\A(\|.*\n)*", "", after)
 
 
-def _rounded(value: float) -> str:
+def _format_figure(value: float) -> str:
     return f"{value:,.{0 if value >= 20 else 1 if value >= 1 else 2}f}"
 
 

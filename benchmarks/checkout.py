@@ -31,9 +31,19 @@ class Usage:
     """Its stdout."""
 
 
+def import_path(checkout: Path) -> str:
+    """The `PYTHONPATH` under which a checkout's own `tclearn` and `benchmarks` are imported.
+
+    Up to 0.2.0, `tclearn` lay at the root of the checkout instead of in `src`.
+    """
+    if not any((checkout / name).exists() for name in ("src/tclearn", "tclearn", "tclearn.py")):
+        sys.exit(f"{checkout} is no checkout of tclearn")  # the installed one would be measured
+    return os.pathsep.join([str(checkout / "src"), str(checkout)])
+
+
 def python(checkout: Path, *words: str | Path) -> Usage:
     """Run Python in an empty folder, with cached bytecode as an installation has it."""
-    variables = {**os.environ, "PYTHONPATH": str(checkout), "PYTHONDONTWRITEBYTECODE": ""}
+    variables = {**os.environ, "PYTHONPATH": import_path(checkout), "PYTHONDONTWRITEBYTECODE": ""}
     with (
         TemporaryDirectory() as folder,
         subprocess.Popen(
@@ -74,11 +84,11 @@ def checked_out(revision: str) -> Iterator[Path | None]:
 
 def write_scenario(folder: Path, keys: Mapping[str, object], rows: int = 6_000) -> Path:
     """Write a scenario with a synthetic table of 30 features, enough for 100 hospitals."""
-    draw, table = random.Random(0), folder / "table.csv"  # noqa: S311 (synthetic data)
+    rng, table = random.Random(0), folder / "table.csv"  # noqa: S311 (synthetic data)
     with table.open("w") as file:
         print(*(f"x{column}" for column in range(30)), "outcome", sep=",", file=file)
         for row in range(rows):
-            values = (f"{draw.gauss(row % 2, 2):.2f}" for _ in range(30))
+            values = (f"{rng.gauss(row % 2, 2):.2f}" for _ in range(30))
             print(*values, row % 2, sep=",", file=file)
     scenario = {
         "scenario": "speed",

@@ -2,7 +2,7 @@
 
     python -m benchmarks.norm_proof [--length 10000 108996 1000000 3000000] [--repeat 15]
     python -m benchmarks.norm_proof --length 1000000 --batch 8 --workers 2
-    python -m benchmarks.norm_proof --against 7ab4a65 --length 108996 --repeat 40
+    python -m benchmarks.norm_proof --against 2fae1ed4 --length 108996 --repeat 40
 
 Each length has a process of its own, with one thread unless --threads says otherwise, so that peak
 memory is that of the length. The first proof is not counted: it loads libraries. CPU is the time of
@@ -24,14 +24,9 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import partial
-from io import BytesIO
 from itertools import islice
-from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
-from zipfile import ZipFile
 
-ROOT = Path(__file__).parents[1]
 THREAD_VARIABLES = ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "MKL_NUM_THREADS")
 LENGTHS = [10_000, 108_996, 1_000_000, 3_000_000]
 STEPS = ("commit", "prove", "decode", "verify")
@@ -46,25 +41,25 @@ def proofs(length: int, bound: int) -> Iterator[dict[str, Any]]:
 
     params = parameters(length, bound)
     digest = bytes(32)
-    chance = np.random.default_rng(length)
-    found: dict[str, Any] = {}
+    rng = np.random.default_rng(length)
+    figures: dict[str, Any] = {}
 
     def timed(name: str, work: Callable[[], Any]) -> Any:
         start, cpu = time.perf_counter(), time.process_time()
         result = work()
-        found[name] = (time.perf_counter() - start, time.process_time() - cpu)
+        figures[name] = (time.perf_counter() - start, time.process_time() - cpu)
         return result
 
     while True:
-        values = chance.normal(size=length)
+        values = rng.normal(size=length)
         values *= 0.999 * bound / np.linalg.norm(values)
         integers = np.trunc(values).astype(np.int64)
         context = Context("hospital-1", 1, digest, digest, digest, 5, "truncate")
-        opening = timed("commit", partial(commit, params, integers, chance.bytes(32)))
-        proof = timed("prove", partial(prove, opening, context, chance.bytes(32)))
+        opening = timed("commit", partial(commit, params, integers, rng.bytes(32)))
+        proof = timed("prove", partial(prove, opening, context, rng.bytes(32)))
         timed("decode", partial(decode_proof, params, proof))
         timed("verify", partial(verify, params, opening.commitment, proof, context))
-        yield found | {"size": len(opening.commitment) + len(proof)}
+        yield figures | {"size": len(opening.commitment) + len(proof)}
 
 
 def measure(length: int, bound: int, repeat: int) -> dict[str, Any]:
@@ -75,20 +70,20 @@ def measure(length: int, bound: int, repeat: int) -> dict[str, Any]:
     params = parameters(length, bound)
     start = time.process_time()
     public_matrices(params)
-    found: dict[str, Any] = {"length": length, "blocks": params.blocks}
-    found["setup"] = time.process_time() - start
-    made = list(islice(proofs(length, bound), 1, repeat + 1))
+    summary: dict[str, Any] = {"length": length, "blocks": params.blocks}
+    summary["setup"] = time.process_time() - start
+    samples = list(islice(proofs(length, bound), 1, repeat + 1))
     for name in STEPS:
-        clock, cpu = zip(*(each[name] for each in made), strict=True)
-        found[name] = {
+        clock, cpu = zip(*(each[name] for each in samples), strict=True)
+        summary[name] = {
             "median": statistics.median(clock),
             "max": max(clock),
             "cpu_median": statistics.median(cpu),
             "cpu_mean": statistics.mean(cpu),
         }
-    found["size_bytes"] = round(statistics.median(each["size"] for each in made))
-    found["peak_mb"] = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1000
-    return found
+    summary["size_bytes"] = round(statistics.median(each["size"] for each in samples))
+    summary["peak_mb"] = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1000
+    return summary
 
 
 def measure_batch(length: int, bound: int, count: int, workers: int) -> dict[str, Any]:
@@ -103,17 +98,17 @@ def measure_batch(length: int, bound: int, count: int, workers: int) -> dict[str
     values = np.random.default_rng(1).integers(-3, 4, length)
     opening = commit(params, values, bytes(32))
     claim = Claim(params, opening.commitment, prove(opening, context, bytes(32)), context)
-    found = {}
+    timings = {}
     for number in sorted({1, workers}):
         verify_all([claim], workers=1)
         start, cpu = time.perf_counter(), time.process_time()
         verdicts = verify_all([claim] * count, workers=number)
         assert verdicts == (None,) * count
-        found[str(number)] = {
+        timings[str(number)] = {
             "each": (time.perf_counter() - start) / count,
             "cpu_each": (time.process_time() - cpu) / count,
         }
-    return {"length": length, "count": count, "workers": found}
+    return {"length": length, "count": count, "workers": timings}
 
 
 def in_a_process(words: list[str], threads: int) -> dict[str, Any]:
@@ -126,23 +121,18 @@ def in_a_process(words: list[str], threads: int) -> dict[str, Any]:
         text=True,
         check=True,
     )
-    found: dict[str, Any] = json.loads(done.stdout)
-    return found
+    figures: dict[str, Any] = json.loads(done.stdout)
+    return figures
 
 
 def compare(commit: str, length: int, bound: int, repeat: int) -> None:
     """Print the processor time of proofs by the sources here over that of another commit's."""
-    archive = subprocess.run(
-        ["git", "archive", "--format=zip", commit, "crypto"],
-        cwd=ROOT,
-        stdout=subprocess.PIPE,
-        check=False,
-    ).stdout
-    if not archive:
-        sys.exit(f"--against {commit}: expected a commit of this repository with crypto/")
+    from benchmarks.checkout import ROOT, checked_out, import_path  # not in a child process
+
     with ExitStack() as stack:
-        folder = stack.enter_context(TemporaryDirectory())
-        ZipFile(BytesIO(archive)).extractall(folder)
+        other = stack.enter_context(checked_out(commit))
+        if other is None or not any((other / name).is_dir() for name in ("src/tclearn", "tclearn")):
+            sys.exit(f"--against {commit}: expected release 0.2.0 (2fae1ed4) or a later commit")
         words = ["--child", "--in-turn", f"--length={length}", f"--bound={bound}"]
         provers = [
             stack.enter_context(
@@ -154,23 +144,23 @@ def compare(commit: str, length: int, bound: int, repeat: int) -> None:
                     text=True,
                 )
             )
-            for path in (str(ROOT), folder)
+            for path in map(import_path, (ROOT, other))
         ]
-        made = [[_next(prover) for prover in provers] for _ in range(repeat + 1)][1:]
+        pairs = [[_request_proof(prover) for prover in provers] for _ in range(repeat + 1)][1:]
     print(f"d = {length:,}, {repeat} proofs in turn, CPU ms | here | {commit} | ratio | of means")
     for name in STEPS:
-        ours, theirs = zip(*([each[name][1] for each in pair] for pair in made), strict=True)
+        ours, theirs = zip(*([each[name][1] for each in pair] for pair in pairs), strict=True)
         here, there = (1e3 * statistics.median(each) for each in (ours, theirs))
         means = statistics.mean(ours) / statistics.mean(theirs)
         print(f"{name} | {here:.1f} | {there:.1f} | {here / there:.2f} | {means:.2f}")
 
 
-def _next(prover: "subprocess.Popen[str]") -> dict[str, Any]:
+def _request_proof(prover: "subprocess.Popen[str]") -> dict[str, Any]:
     assert prover.stdin is not None
     assert prover.stdout is not None
     print(file=prover.stdin, flush=True)
-    found: dict[str, Any] = json.loads(prover.stdout.readline())
-    return found
+    figures: dict[str, Any] = json.loads(prover.stdout.readline())
+    return figures
 
 
 def main() -> None:
@@ -193,16 +183,16 @@ def main() -> None:
         return
     if options.in_turn:
         (length,) = options.length
-        for _, found in zip(sys.stdin, proofs(length, options.bound), strict=False):
-            print(json.dumps(found), flush=True)
+        for _, figures in zip(sys.stdin, proofs(length, options.bound), strict=False):
+            print(json.dumps(figures), flush=True)
         return
     if options.child:
         (length,) = options.length
         if options.batch:
-            found = measure_batch(length, options.bound, options.batch, options.workers)
+            figures = measure_batch(length, options.bound, options.batch, options.workers)
         else:
-            found = measure(length, options.bound, options.repeat)
-        print(json.dumps(found))
+            figures = measure(length, options.bound, options.repeat)
+        print(json.dumps(figures))
         return
     if not (options.json or options.batch):
         head = ("d", "R", "commit", "prove (max; cpu)", "verify (max; cpu)", "bytes", "peak MB")
@@ -210,21 +200,21 @@ def main() -> None:
     for length in options.length:
         words = [f"--length={length}", f"--bound={options.bound}", f"--repeat={options.repeat}"]
         words += [f"--batch={options.batch}", f"--workers={options.workers}"]
-        found = in_a_process(words, options.threads)
-        print(json.dumps(found) if options.json or options.batch else row(found), flush=True)
+        figures = in_a_process(words, options.threads)
+        print(json.dumps(figures) if options.json or options.batch else row(figures), flush=True)
 
 
-def row(found: dict[str, Any]) -> str:
+def row(figures: dict[str, Any]) -> str:
     """One line of the table: seconds, medians first."""
 
     def seconds(name: str) -> str:
-        step = found[name]
+        step = figures[name]
         return f"{step['median']:.3f} ({step['max']:.3f}; {step['cpu_median']:.3f})"
 
     return (
-        f"{found['length']:,} | {found['blocks']} | {found['commit']['median']:.3f} |"
-        f" {seconds('prove')} | {seconds('verify')} | {found['size_bytes']:,} |"
-        f" {found['peak_mb']:.0f}"
+        f"{figures['length']:,} | {figures['blocks']} | {figures['commit']['median']:.3f} |"
+        f" {seconds('prove')} | {seconds('verify')} | {figures['size_bytes']:,} |"
+        f" {figures['peak_mb']:.0f}"
     )
 
 
