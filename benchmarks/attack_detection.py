@@ -52,7 +52,6 @@ class Coalition:
     """What the hospitals hold between rounds."""
 
     cohort: Cohort
-    """The data."""
     weights: Weights
     """The model last accepted."""
     best_global_ppm: int = 0
@@ -123,13 +122,13 @@ def attacked(
     )
     coalition = Coalition(cohort, initial_weights(MODEL, seed))
     for turn in range(max(rounds)):
-        chance = 1000 * seed + turn
+        attack_seed = 1000 * seed + turn
         if turn + 1 in rounds:
             for attack in ATTACKS:
-                reasons = judge(coalition, propose(coalition, turn, attack, chance))
+                reasons = judge(coalition, propose(coalition, turn, attack, attack_seed))
                 (commonest, _), *_ = Counter(reasons).most_common()
                 yield turn + 1, attack, not accepted(reasons), commonest
-        weights = propose(coalition, turn, None, chance)
+        weights = propose(coalition, turn, None, attack_seed)
         if accepted(judge(coalition, weights)):
             adopt(coalition, weights)
 
@@ -155,18 +154,18 @@ def main() -> None:
     torch.manual_seed(0)
     dataset = breast_cancer()
     refusals: Counter[tuple[int, Attack | None]] = Counter()
-    said: dict[tuple[int, Attack | None], Counter[Reason]] = {}
+    reasons: dict[tuple[int, Attack | None], Counter[Reason]] = {}
     for seed in range(1, options.seeds + 1):
         for number, attack, refused, reason in attacked(dataset, options.rounds, seed):
             refusals[number, attack] += refused
-            said.setdefault((number, attack), Counter())[reason] += 1
+            reasons.setdefault((number, attack), Counter())[reason] += 1
     print(f"{options.seeds} seeds; refused when fewer than {ACCEPT_MIN} of {HOSPITAL_COUNT} accept")
     print("round  attack      strength  refused   95 % interval      commonest judgement")
     for number in options.rounds:
         for attack in ATTACKS:
             hits = refusals[number, attack]
             low, high = wilson(hits, options.seeds)
-            (reason, _), *_ = said[number, attack].most_common()
+            (reason, _), *_ = reasons[number, attack].most_common()
             name, strength = ("honest", "") if attack is None else (attack.kind, attack.strength)
             print(
                 f"{number:5d}  {name:10}  {strength!s:>8}  {hits / options.seeds:7.1%}"

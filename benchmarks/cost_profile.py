@@ -142,11 +142,11 @@ def proving(length: int, repeat: int) -> tuple[float, float]:
 def proofs(repeat: int) -> dict[str, float]:
     """Nanoseconds of proving and of checking, of any proof and of each parameter beside."""
     short, long = (proving(length, repeat) for length in LENGTHS)
-    found: dict[str, float] = {}
+    costs: dict[str, float] = {}
     for name, low, high in zip(("prove", "check"), short, long, strict=True):
         base, slope = line_through(low, high)
-        found |= {f"{name}_ns": base, f"{name}_parameter_ns": slope}
-    return found
+        costs |= {f"{name}_ns": base, f"{name}_parameter_ns": slope}
+    return costs
 
 
 def masking(repeat: int) -> dict[str, float]:
@@ -168,17 +168,17 @@ def encrypting(repeat: int) -> dict[str, float]:
     shares = [threshold.dealt_share(i, 4, [deal[i - 1] for deal in deals]) for i in range(1, 6)]
     share = threshold.paired(shares, epoch)[0]
     values = np.arange(packing.together * negacyclic.DEGREE)
-    sealed = bfv.encrypt(public_key, packing, values)
+    ciphertext = bfv.encrypt(public_key, packing, values)
     exponent = threshold.flooding_exponent(packing, len(keys))
 
     def open_part() -> object:
-        return threshold.partial_decryption(sealed, share, [1, 2, 3, 4], exponent, epoch, epoch)
+        return threshold.partial_decryption(ciphertext, share, [1, 2, 3, 4], exponent, epoch, epoch)
 
     clock = time.thread_time_ns
-    sent = bfv.write(sealed)
+    sent = bfv.write(ciphertext)
 
     def add() -> object:
-        return sha256(sent), bfv.added([sealed, bfv.read(sent, packing, len(values))])
+        return sha256(sent), bfv.added([ciphertext, bfv.read(sent, packing, len(values))])
 
     return {
         "encrypt_ns": median_ns(lambda: bfv.encrypt(public_key, packing, values), repeat, clock),

@@ -48,18 +48,18 @@ TRAINING: Final = TrainingSpec(10, 32, 0.05)
 
 def jpeg(images: Images, quality: int) -> Images:
     """Save and load each image."""
-    found: list[Images] = []
+    compressed: list[Images] = []
     for each in images:
         stream = io.BytesIO()
         Image.fromarray(each).save(stream, "JPEG", quality=quality)
-        found.append(np.asarray(Image.open(stream)))
-    return np.stack(found)
+        compressed.append(np.asarray(Image.open(stream)))
+    return np.stack(compressed)
 
 
 def noisy(images: Images, deviation: float, seed: int) -> Images:
     """Add noise to every pixel."""
-    chance = np.random.default_rng(seed)
-    changed = images + chance.normal(0, deviation, images.shape)
+    rng = np.random.default_rng(seed)
+    changed = images + rng.normal(0, deviation, images.shape)
     return np.clip(np.rint(changed), 0, 255).astype(np.uint8)
 
 
@@ -68,19 +68,21 @@ def left(images: Images, size: tuple[int, int] | None = None) -> float:
     return trace_images(images, KEY, NAMES, size)[0].deviations
 
 
-def least_found(images: Images, count: int) -> float:
+def lowest_z_score(images: Images, count: int) -> float:
     """The most that any of so many shows, with the mixture of their copies that hides them best.
 
     They mix pixels, or the frequencies in which they know that the patterns stand.
     """
     copies = [mark_images(images, KEY, name).astype(np.float64) for name in NAMES[:count]]
     waves = np.stack([dctn(each, axes=(1, 2), norm="ortho") for each in copies])
-    found = []
+    z_scores = []
     for mixture in MIXTURES.values():
         for mixed in (mixture(np.stack(copies)), idctn(mixture(waves), axes=(1, 2), norm="ortho")):
             leaked = np.clip(np.rint(mixed), 0, 255).astype(np.uint8)
-            found.append(max(each.deviations for each in trace_images(leaked, KEY, NAMES)[:count]))
-    return min(found)
+            z_scores.append(
+                max(each.deviations for each in trace_images(leaked, KEY, NAMES)[:count])
+            )
+    return min(z_scores)
 
 
 def image_row(images: Images, seed: int) -> dict[str, float]:
@@ -88,24 +90,26 @@ def image_row(images: Images, seed: int) -> dict[str, float]:
     marked = mark_images(images, KEY, NAMES[0])
     change = float(np.square(marked.astype(float) - images).mean())
     side = images.shape[1]
-    kept = round(0.9 * side)
+    crop_side = round(0.9 * side)
     return {
         "PSNR, dB": 10 * np.log10(255**2 / change),
         "as handed out": left(marked),
         "10 of the images": left(marked[:10]),
         "1 image": left(marked[:1]),
         "noise of 10 grey levels": left(noisy(marked, 10, seed)),
-        "cut to 90 % of each side": left(marked[:, 1 : 1 + kept, 2 : 2 + kept], (side, side)),
+        "cut to 90 % of each side": left(
+            marked[:, 1 : 1 + crop_side, 2 : 2 + crop_side], (side, side)
+        ),
         **{f"JPEG {quality}": left(jpeg(marked, quality)) for quality in QUALITIES},
-        **{f"{count} mixed": least_found(images, count) for count in COLLUDERS},
+        **{f"{count} mixed": lowest_z_score(images, count) for count in COLLUDERS},
     }
 
 
 def table_row(seed: int) -> dict[str, float]:
     """The same for rows of the Wisconsin diagnostic data."""
     table = breast_cancer().measurements
-    chance = np.random.default_rng(seed)
-    rows = chance.choice(len(table), BATCH, replace=False)
+    rng = np.random.default_rng(seed)
+    rows = rng.choice(len(table), BATCH, replace=False)
     digits = np.full(table.shape[1], 6)
     copies = [mark_table(table, digits, KEY, name) for name in NAMES[:10]]
 
@@ -113,13 +117,13 @@ def table_row(seed: int) -> dict[str, float]:
         return trace_table(table, suspect, KEY, NAMES)[0].deviations
 
     def least(count: int) -> float:
-        found = []
+        z_scores = []
         for mixture in MIXTURES.values():
             matches = trace_table(table, mixture(np.stack(copies[:count]))[rows], KEY, NAMES)
-            found.append(max(each.deviations for each in matches[:count]))
-        return min(found)
+            z_scores.append(max(each.deviations for each in matches[:count]))
+        return min(z_scores)
 
-    noise = chance.normal(size=table.shape) * table.std(0)
+    noise = rng.normal(size=table.shape) * table.std(0)
     few = copies[0][rows]
     few[:, 5:] = np.nan
     return {
@@ -135,16 +139,16 @@ def table_row(seed: int) -> dict[str, float]:
 def false_alarms(images: Images) -> dict[str, float]:
     """How often unused names pass a level, over what the level says."""
     names = [f"unused-{number}" for number in range(TRIALS)]
-    found = np.array([each.deviations for each in trace_images(images, KEY, names)])
+    z_scores = np.array([each.deviations for each in trace_images(images, KEY, names)])
     levels = (0.05, 0.01, 0.001)
-    return {f"{level:g}": float((found > -ndtri(level)).mean() / level) for level in levels}
+    return {f"{level:g}": float((z_scores > -ndtri(level)).mean() / level) for level in levels}
 
 
 def accuracies(arrays: dict[str, Images]) -> tuple[float, float]:
     """Accuracy on the test images after training on the originals, and on a marked copy."""
     test = _samples(arrays["test_images"], arrays["test_labels"])
     spec = ModelSpec("mlp", test.features.shape[1], 2, (32,))
-    found = []
+    percentages = []
     for images in (arrays["train_images"], mark_images(arrays["train_images"], KEY, NAMES[0])):
         samples = _samples(images, arrays["train_labels"])
         scores = [
@@ -156,8 +160,8 @@ def accuracies(arrays: dict[str, Images]) -> tuple[float, float]:
             )
             for seed in range(3)
         ]
-        found.append(sum(scores) / len(scores) / 1e4)
-    return found[0], found[1]
+        percentages.append(sum(scores) / len(scores) / 1e4)
+    return percentages[0], percentages[1]
 
 
 def _samples(images: Images, labels: Images) -> Samples:
@@ -191,16 +195,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0] if __doc__ else "")
     parser.add_argument("images", type=Path)
     parser.add_argument("--figures", type=Path)
-    given = parser.parse_args()
+    options = parser.parse_args()
     pin()
     began = time.process_time()
-    arrays = read_arrays(given.images)
-    chance = np.random.default_rng(0)
+    arrays = read_arrays(options.images)
+    rng = np.random.default_rng(0)
     images = arrays["train_images"]
-    batches = [images[chance.choice(len(images), BATCH, replace=False)] for _ in range(BATCHES)]
-    found = least([image_row(batch, seed) for seed, batch in enumerate(batches)])
+    batches = [images[rng.choice(len(images), BATCH, replace=False)] for _ in range(BATCHES)]
+    lowest = least([image_row(batch, seed) for seed, batch in enumerate(batches)])
     for title, rows in (
-        (f"images, batches of {BATCH}", found),
+        (f"images, batches of {BATCH}", lowest),
         ("tables", least([table_row(seed) for seed in range(BATCHES)])),
         (f"false alarms of {TRIALS:,} over the nominal rate", false_alarms(batches[0])),
     ):
@@ -210,8 +214,8 @@ def main() -> None:
     clear, marked = accuracies(arrays)
     print(f"\naccuracy of a perceptron: {clear:.1f} %, {marked:.1f} % on marked images")
     print(f"{time.process_time() - began:.0f} CPU seconds")
-    if given.figures is not None:
-        write_figures([curve(found)], given.figures, "svg")
+    if options.figures is not None:
+        write_figures([curve(lowest)], options.figures, "svg")
 
 
 if __name__ == "__main__":

@@ -85,8 +85,10 @@ def played(seed: int) -> Mapping[str, float]:
     truth = {name: accuracy(name, cohort.test_set) for name in own}
     centres: Mapping[str, Callable[[Sequence[int]], float]] = {"median": median, "mean": mean}
     return {
-        f"{source}, {label}": concordance({name: centre(said[name]) for name in said}, truth)
-        for source, said in (("own patients", own), ("L", local))
+        f"{source}, {label}": concordance(
+            {name: centre(ratings_given[name]) for name in ratings_given}, truth
+        )
+        for source, ratings_given in (("own patients", own), ("L", local))
         for label, centre in centres.items()
     }
 

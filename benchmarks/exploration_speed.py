@@ -56,8 +56,8 @@ def main() -> None:
                 return sum(play(system, [case]) for case in few)
 
             rates = [median(each, options.repeat) for each in (in_order, drawn, alone)]
-            found = " | ".join(f"{rate:,.0f}" for rate in rates)
-            print(f"| {protocol} | {cuts} x {span} | {space.size:,} | {found} |", flush=True)
+            rate_cells = " | ".join(f"{rate:,.0f}" for rate in rates)
+            print(f"| {protocol} | {cuts} x {span} | {space.size:,} | {rate_cells} |", flush=True)
 
 
 def play(system: System, cases: Sequence[Case]) -> int:

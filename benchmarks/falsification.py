@@ -19,22 +19,22 @@ COMMANDS = {"explore": explore, "study": study}
 
 def main() -> None:
     """Print the table, or one counterexample; status 1 if a mutant is not caught."""
-    known = MUTANTS | HELD_OUT
+    mutants = MUTANTS | HELD_OUT
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--held-out", action="store_true")
-    parser.add_argument("--mutant", choices=known, action="append", metavar="NAME")
+    parser.add_argument("--mutant", choices=mutants, action="append", metavar="NAME")
     parser.add_argument("--command", choices=COMMANDS, action="append")
-    parser.add_argument("--trace", choices=known, metavar="NAME")
+    parser.add_argument("--trace", choices=mutants, metavar="NAME")
     parser.add_argument("--seconds", help="ignored: each command has its own default limit")
     options = parser.parse_args()
     if options.trace:
-        found = explore(known[options.trace]).output["violation"]
-        if found is None:
+        violation = explore(mutants[options.trace]).output["violation"]
+        if violation is None:
             raise SystemExit(f"not caught: {options.trace}")
-        print(*found["trace"], found["reason"], sep="\n")
+        print(*violation["trace"], violation["reason"], sep="\n")
         return
     names = options.mutant or (HELD_OUT if options.held_out else MUTANTS)
-    if missed := table([known[name] for name in names], options.command or list(COMMANDS)):
+    if missed := table([mutants[name] for name in names], options.command or list(COMMANDS)):
         raise SystemExit(f"not caught: {', '.join(missed)}")
 
 

@@ -38,7 +38,7 @@ def averaged(spec: ModelSpec, start: Weights, samples: Samples) -> Weights:
     """Federated averaging of hospitals that hold equal parts, in order."""
     parts = np.array_split(np.arange(len(samples)), HOSPITALS)
     for turn in range(ROUNDS):
-        found = [
+        trained = [
             train(
                 spec,
                 start,
@@ -48,7 +48,7 @@ def averaged(spec: ModelSpec, start: Weights, samples: Samples) -> Weights:
             )
             for number, rows in enumerate(parts)
         ]
-        start = {name: sum(each[name] for each in found) / HOSPITALS for name in start}  # type: ignore[misc]  # no float: there is a model
+        start = {name: sum(each[name] for each in trained) / HOSPITALS for name in start}  # type: ignore[misc]  # no float: there is a model
     return start
 
 
@@ -86,8 +86,8 @@ def main() -> None:
     columns = ("nobody", "everybody", "a fifth, pooled", "a fifth, averaged")
     print(f"{'marked':16}" + "".join(f"{each:>20}" for each in columns))
     for name, hidden in (("logistic", ()), ("32 hidden units", (32,))):
-        found = np.array([agreement(images, labels, hidden, seed) for seed in range(SEEDS)])
-        cells = (found[:, 0].max(), *found[:, 1:].min(0))
+        agreements = np.array([agreement(images, labels, hidden, seed) for seed in range(SEEDS)])
+        cells = (agreements[:, 0].max(), *agreements[:, 1:].min(0))
         print(f"{name:16}" + "".join(f"{each:20.1f}" for each in cells))
 
 

@@ -51,12 +51,12 @@ Row = tuple[str, str]
 
 def least(function: Callable[[], object], times: int = 3) -> float:
     """The least processor time of some calls, in milliseconds."""
-    found = []
+    durations = []
     for _ in range(times):
         began = time.process_time()
         function()
-        found.append(time.process_time() - began)
-    return min(found) * 1e3
+        durations.append(time.process_time() - began)
+    return min(durations) * 1e3
 
 
 def peer(folder: Path) -> ModuleType:
@@ -64,10 +64,10 @@ def peer(folder: Path) -> ModuleType:
     package = ModuleType("byzfl")
     package.__path__ = [str(folder / "byzfl")]
     sys.modules["byzfl"] = package
-    made = ModuleType("rules")
+    module = ModuleType("rules")
     for name in ("aggregators", "preaggregators"):
-        vars(made).update(vars(import_module(f"byzfl.aggregators.{name}")))
-    return made
+        vars(module).update(vars(import_module(f"byzfl.aggregators.{name}")))
+    return module
 
 
 class Compared(NamedTuple):
@@ -98,11 +98,11 @@ def aggregation(folder: Path | None) -> Iterator[Row]:
         x = torch.randn((count, length), generator=torch.Generator().manual_seed(count))
         for name, rule in COMPARED.items():
             ours = least(partial(rule.ours, x, f))
-            found = f"{ours:.1f} ms"
+            cell = f"{ours:.1f} ms"
             if byzfl is not None:
                 theirs = least(partial(rule.theirs(byzfl, f), x))
-                found += f", {ours / theirs:.2f} of ByzFL's {theirs:.1f} ms"
-            yield f"{name}, {count} x {length:,}", found
+                cell += f", {ours / theirs:.2f} of ByzFL's {theirs:.1f} ms"
+            yield f"{name}, {count} x {length:,}", cell
 
 
 def averaged(
@@ -122,31 +122,31 @@ def training(images: Path | None) -> Iterator[Row]:
     """Local training, whole experiments without messages."""
     spec, how = ModelSpec("mlp", 30, 2, (16,)), TrainingSpec(5, 16, 0.1)
     for count in (5, 60):
-        made = split(breast_cancer(), 5, Iid(), global_ppm=200_000, local_ppm=250_000, seed=1)
-        slices = slices_of(spec, [made.shares[number % 5].train for number in range(count)])
+        cohort = split(breast_cancer(), 5, Iid(), global_ppm=200_000, local_ppm=250_000, seed=1)
+        slices = slices_of(spec, [cohort.shares[number % 5].train for number in range(count)])
         base = flatten(initial_weights(spec, 1)).expand(count, -1)
         keys = np.arange(count, dtype=np.uint64)
         spent = least(partial(train_slices, spec, base, slices, keys, how), 9)
         yield f"{count} hospitals train an mlp, 25 steps each", f"{spent:.1f} ms"
     paper = ModelSpec("mlp", 784, 4, (128, 64), "he")
-    made = split(zkfl_pq(), 5, Iid(), global_ppm=50_000, local_ppm=50_000, seed=1)
-    spent = least(partial(averaged, paper, made, TrainingSpec(3, 32, 0.01), 10, 1), 2)
+    cohort = split(zkfl_pq(), 5, Iid(), global_ppm=50_000, local_ppm=50_000, seed=1)
+    spent = least(partial(averaged, paper, cohort, TrainingSpec(3, 32, 0.01), 10, 1), 2)
     yield "ten rounds of ZKFL-PQ, 108,996 parameters", f"{spent / 1e3:.2f} s"
     if images is not None:
         data = read_npz(images)
         shape, classes = data.image_shape, len(data.class_names)
-        made = split(data, 5, Iid(), global_ppm=100_000, local_ppm=200_000, seed=1)
+        cohort = split(data, 5, Iid(), global_ppm=100_000, local_ppm=200_000, seed=1)
         layers = partial(convolutions, shape, (8, 16), classes)
         cnn = spec_of_net(net_of("cnn", layers, shape, classes))
-        spent = least(partial(averaged, cnn, made, TrainingSpec(1, 32, 0.05), 10, 1), 1)
+        spent = least(partial(averaged, cnn, cohort, TrainingSpec(1, 32, 0.05), 10, 1), 1)
         yield f"ten rounds of five hospitals, cnn, {data.name}", f"{spent / 1e3:.1f} s"
 
 
 def area(spec: ModelSpec, model: torch.Tensor, samples: Samples) -> float:
     """The area under the ROC: how often a sick one is held for likelier sick than a healthy."""
     features, labels = as_tensors(spec, samples)
-    found = scores(spec, unflatten(spec, model), features).softmax(1)[:, 1]
-    sick, healthy = found[labels == 1].numpy(), found[labels == 0].numpy()
+    probabilities = scores(spec, unflatten(spec, model), features).softmax(1)[:, 1]
+    sick, healthy = probabilities[labels == 1].numpy(), probabilities[labels == 0].numpy()
     return float(mannwhitneyu(sick, healthy).statistic / (len(sick) * len(healthy)))
 
 
@@ -155,12 +155,12 @@ def of_images(images: Path) -> Iterator[Row]:
     data, how = read_npz(images), TrainingSpec(1, 32, 0.05)
     layers = partial(convolutions, data.image_shape, (8, 16), len(data.class_names))
     cnn = spec_of_net(net_of("cnn", layers, data.image_shape, len(data.class_names)))
-    made = split(data, 5, Iid(), global_ppm=100_000, local_ppm=200_000, seed=1)
-    pooled = slices_of(cnn, [joined([share.train for share in made.shares])])
+    cohort = split(data, 5, Iid(), global_ppm=100_000, local_ppm=200_000, seed=1)
+    pooled = slices_of(cnn, [joined([share.train for share in cohort.shares])])
     start, key = flatten(initial_weights(cnn, 1))[None], np.zeros(1, dtype=np.uint64)
     all_data = train_slices(cnn, start, pooled, key, replace(how, epochs=10))[0]
-    apart = area(cnn, averaged(cnn, made, how, 10, 1), made.test_set)
-    apart -= area(cnn, all_data, made.test_set)
+    apart = area(cnn, averaged(cnn, cohort, how, 10, 1), cohort.test_set)
+    apart -= area(cnn, all_data, cohort.test_set)
     yield f"the same of areas under the ROC, cnn, {data.name}", f"{apart:+.3f}"
 
 
@@ -168,15 +168,15 @@ def nearness(images: Path | None, seeds: int = 20) -> Iterator[Row]:
     """FedAvg among alike hospitals beside training on all their data."""
     spec, how, apart = ModelSpec("logistic", 30, 2), TrainingSpec(2, 16, 0.05), []
     for seed in range(seeds):
-        made = split(
+        cohort = split(
             breast_cancer(), 5, Iid(), global_ppm=150_000, local_ppm=200_000, test_ppm=300_000,
             seed=seed,
         )  # fmt: skip
-        model = unflatten(spec, averaged(spec, made, how, 20, seed))
-        alone = baselines(spec, initial_weights(spec, seed), made, how, 20, "accuracy")
-        apart.append(evaluate(spec, model, made.test_set, "accuracy") - alone["pooled"])
-    found = f"{np.mean(apart) / 1e4:+.1f} points"
-    yield f"FedAvg minus pooled on T, {seeds} seeds", found
+        model = unflatten(spec, averaged(spec, cohort, how, 20, seed))
+        alone = baselines(spec, initial_weights(spec, seed), cohort, how, 20, "accuracy")
+        apart.append(evaluate(spec, model, cohort.test_set, "accuracy") - alone["pooled"])
+    difference = f"{np.mean(apart) / 1e4:+.1f} points"
+    yield f"FedAvg minus pooled on T, {seeds} seeds", difference
     if images is not None:
         yield from of_images(images)
 
@@ -199,17 +199,17 @@ def main() -> None:
     parser.add_argument("--byzfl", type=Path)
     parser.add_argument("--images", type=Path)
     parser.add_argument("--only", choices=["aggregation", "training", "nearness", "made-up"])
-    given = parser.parse_args()
+    options = parser.parse_args()
     pin()
     parts: dict[str, Callable[[], Iterator[Row]]] = {
-        "aggregation": partial(aggregation, given.byzfl),
-        "training": partial(training, given.images),
-        "nearness": partial(nearness, given.images),
+        "aggregation": partial(aggregation, options.byzfl),
+        "training": partial(training, options.images),
+        "nearness": partial(nearness, options.images),
         "made-up": made_up,
     }
     print("| work | result |\n|---|---|")
     for name, part in parts.items():
-        if given.only in (None, name):
+        if options.only in (None, name):
             for row in part():
                 print(f"| {' | '.join(row)} |", flush=True)
 

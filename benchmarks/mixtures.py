@@ -15,34 +15,34 @@ Floats = NDArray[np.float64]
 def by_lot(copies: Floats) -> Floats:
     """At each place the value of one of them."""
     chosen = np.random.default_rng(0).integers(0, len(copies), copies.shape[1:])
-    found: Floats = np.take_along_axis(copies, chosen[None], 0)[0]
-    return found
+    mixture: Floats = np.take_along_axis(copies, chosen[None], 0)[0]
+    return mixture
 
 
 def rarer(copies: Floats) -> Floats:
     """At each place the value that fewer have."""
     low, high = copies.min(0), copies.max(0)
-    found: Floats = np.where(copies.mean(0) > (low + high) / 2, low, high)
-    return found
+    mixture: Floats = np.where(copies.mean(0) > (low + high) / 2, low, high)
+    return mixture
 
 
 def commoner(copies: Floats) -> Floats:
     """At each place the value that more have."""
     low, high = copies.min(0), copies.max(0)
-    found: Floats = np.where(copies.mean(0) > (low + high) / 2, high, low)
-    return found
+    mixture: Floats = np.where(copies.mean(0) > (low + high) / 2, high, low)
+    return mixture
 
 
 def mean(copies: Floats) -> Floats:
     """Their average."""
-    found: Floats = copies.mean(0)
-    return found
+    mixture: Floats = copies.mean(0)
+    return mixture
 
 
 def greatest(copies: Floats) -> Floats:
     """At each place the greatest value."""
-    found: Floats = copies.max(0)
-    return found
+    mixture: Floats = copies.max(0)
+    return mixture
 
 
 MIXTURES: Final[Mapping[str, Callable[[Floats], Floats]]] = {
@@ -52,4 +52,3 @@ MIXTURES: Final[Mapping[str, Callable[[Floats], Floats]]] = {
     "commoner": commoner,
     "greatest": greatest,
 }
-"""The attacks by name."""

@@ -151,14 +151,14 @@ def member_row(lab: Lab) -> dict[str, float]:
 
     def weakest(suspect: Weights, guilty: int = 1) -> float:
         likeness = aligned(lab.model, suspect)
-        found = trace(lab.model, likeness, key, MEMBERS)
-        innocent = set(named(found)) - set(MEMBERS[:guilty])
+        traces = trace(lab.model, likeness, key, MEMBERS)
+        innocent = set(named(traces)) - set(MEMBERS[:guilty])
         assert not innocent, f"{innocent} had nothing to do with it"
-        return min(each.deviations for each in found[:guilty])
+        return min(each.deviations for each in traces[:guilty])
 
     def least_found(guilty: int) -> float:
         """The most that any of the guilty shows, with the mixture that hides them best."""
-        found = []
+        traces = []
         for mixture in MIXTURES.values():
             stacked = {
                 name: np.stack([each[name].numpy() for each in copies[:guilty]]).astype(np.float64)
@@ -169,8 +169,8 @@ def member_row(lab: Lab) -> dict[str, float]:
             }
             matches = trace(lab.model, aligned(lab.model, leaked), key, MEMBERS)
             assert set(named(matches)) <= set(MEMBERS[:guilty]), "an innocent member is named"
-            found.append(max(each.deviations for each in matches[:guilty]))
-        return min(found)
+            traces.append(max(each.deviations for each in matches[:guilty]))
+        return min(traces)
 
     order = torch.randperm(lab.spec.hidden[0], generator=torch.Generator().manual_seed(lab.seed))
     first = copies[0]
@@ -243,12 +243,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0] if __doc__ else "")
     parser.add_argument("--seeds", type=int, default=1)
     parser.add_argument("--figures", type=Path)
-    given = parser.parse_args()
+    options = parser.parse_args()
     pin()
     began = time.process_time()
     owners, members, foreign = {}, {}, np.zeros(2, dtype=int)
     for hidden in HIDDEN:
-        labs = [Lab(hidden, seed) for seed in range(given.seeds)]
+        labs = [Lab(hidden, seed) for seed in range(options.seeds)]
         name = "-".join(map(str, hidden))
         owners[name] = worst([owner_row(lab) for lab in labs], least=False)
         members[name] = worst([member_row(lab) for lab in labs], least=True)
@@ -257,13 +257,13 @@ def main() -> None:
         print(f"{name}: {parameter_count(labs[0].spec)} parameters, {size} in the marked layer")
     show(f"wrong bits of {BIT_COUNT}, at most", owners)
     show("deviations, at least", members)
-    tried = FOREIGN_KEYS * given.seeds * len(HIDDEN)
+    tried = FOREIGN_KEYS * options.seeds * len(HIDDEN)
     print(
         f"\nof {tried} unused keys {foreign[0]} are found in marked models, {foreign[1]} in others"
     )
-    print(f"\n{given.seeds} seeds, {time.process_time() - began:.0f} CPU seconds")
-    if given.figures is not None:
-        write_figures(curves(owners, members), given.figures, "svg")
+    print(f"\n{options.seeds} seeds, {time.process_time() - began:.0f} CPU seconds")
+    if options.figures is not None:
+        write_figures(curves(owners, members), options.figures, "svg")
 
 
 if __name__ == "__main__":

@@ -79,12 +79,12 @@ def play(scenario: Scenario, coalition: Coalition) -> Iterator[Round]:
             total = np.array(list(sent.values())).sum(0)
             padding = ((0, 0), (0, params.payload - params.width), (0, 0))
             payload = encode_payload(np.pad(commitment.place(params, total), padding))
-            made = learners[0].opened(model, payload, len(sent))
-            measured = plan.measure(made.file, made.claim)
+            aggregate = learners[0].opened(model, payload, len(sent))
+            measured = plan.measure(aggregate.file, aggregate.claim)
             if accepted := sum(each.judge(measured).accept for each in learners) >= quorum:
-                model = made.file
+                model = aggregate.file
                 for each in learners:
-                    each.adopt(model, made.claim.global_score_ppm)
+                    each.adopt(model, aggregate.claim.global_score_ppm)
             if rule.adaptive is not None:
                 step = rule.adaptive.step_after(step, int(total[-1]), len(sent))
         yield Round(search, refused, accepted, model)

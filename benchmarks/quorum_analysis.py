@@ -61,7 +61,7 @@ class Row:
     times_s: tuple[float, float, float]
     """What intersection, blocking and splitting took."""
     answers: tuple[str, str, str]
-    """What was found."""
+    """One for each of the three questions, as text."""
     solved_count: int
     """How many of the three were settled."""
 
@@ -91,13 +91,13 @@ def load_solvers() -> None:
 
 def known_files(folders: list[Path]) -> dict[str, Path]:
     """The synthetic networks by what follows the common part of their names."""
-    found: dict[str, Path] = {}
+    paths: dict[str, Path] = {}
     for folder in folders:
         for path in sorted(folder.glob("*.json")):
             match = NAME.fullmatch(path.stem)
             if match is not None:
-                found.setdefault(match[1], path)
-    return found
+                paths.setdefault(match[1], path)
+    return paths
 
 
 def synthetic(files: dict[str, Path], limit_s: float) -> None:
@@ -145,10 +145,10 @@ def measured(name: str, path: Path, limit_s: float) -> Row:
         minimum_splitting_set,
     )
     for question in questions:
-        time_s, found = timed(partial(question, fbas), limit_s)
+        time_s, answer = timed(partial(question, fbas), limit_s)
         times.append(time_s)
-        answers.append(shown(found))
-        solved += found.proved
+        answers.append(shown(answer))
+        solved += answer.proved
     short = name.replace("_orgs", " organisations").replace("_delete_prob_factor_", ", factor ")
     return Row(short, (times[0], times[1], times[2]), (answers[0], answers[1], answers[2]), solved)
 
@@ -161,11 +161,11 @@ def intersects(fbas: Fbas, deadline: Deadline, engine: Engine = Engine.AUTO) -> 
         return None
 
 
-def shown(found: Minimum) -> str:
+def shown(minimum: Minimum) -> str:
     """A number, or bounds."""
-    if found.proved:
-        return "none" if found.upper is None else str(found.upper)
-    return f"{found.lower} to {'?' if found.upper is None else found.upper}"
+    if minimum.proved:
+        return "none" if minimum.upper is None else str(minimum.upper)
+    return f"{minimum.lower} to {'?' if minimum.upper is None else minimum.upper}"
 
 
 def timed(ask: Callable[[Deadline], _T], limit_s: float, repeat: int = 1) -> tuple[float, _T]:

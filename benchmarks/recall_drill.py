@@ -38,8 +38,8 @@ def played(settings: Sequence[str]) -> Summary:
 
 def spread(values: Iterable[float], unit: float = 1) -> str:
     """The median and the range."""
-    found = sorted(each / unit for each in values)
-    return f"{median(found):.3g} ({found[0]:.3g} to {found[-1]:.3g})" if found else "-"
+    ordered = sorted(each / unit for each in values)
+    return f"{median(ordered):.3g} ({ordered[0]:.3g} to {ordered[-1]:.3g})" if ordered else "-"
 
 
 def main() -> None:

@@ -28,9 +28,9 @@ PROGRAM = Path(sys.executable).with_name("tclearn")
 
 def make_run(folder: Path, rounds: int, hospitals: int) -> Path:
     """Run the scenario that is measured; return its directory."""
-    chance = np.random.default_rng(7)
-    features = chance.normal(size=(PATIENTS_EACH * hospitals, FEATURE_COUNT))
-    labels = features @ np.linspace(1, -1, FEATURE_COUNT) + chance.normal(size=len(features)) > 0
+    rng = np.random.default_rng(7)
+    features = rng.normal(size=(PATIENTS_EACH * hospitals, FEATURE_COUNT))
+    labels = features @ np.linspace(1, -1, FEATURE_COUNT) + rng.normal(size=len(features)) > 0
     names = ",".join(f"f{number}" for number in range(FEATURE_COUNT))
     rows = [
         ",".join(f"{value:.4f}" for value in row) + (",yes" if label else ",no")
@@ -59,7 +59,7 @@ def opening(page_file: Path, repeat: int) -> list[float]:
     """Seconds from the navigation until all is drawn and verified, once for each repetition."""
     from playwright.sync_api import sync_playwright
 
-    found = []
+    durations = []
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path=shutil.which("chromium"), args=list(ARGUMENTS)
@@ -70,10 +70,10 @@ def opening(page_file: Path, repeat: int) -> list[float]:
             page.goto(page_file.as_uri())
             page.wait_for_selector("html[data-figures=drawn]", timeout=120_000)
             page.wait_for_selector("#ledger-view .banner[data-state=good]", timeout=120_000)
-            found.append(time.perf_counter() - start)
+            durations.append(time.perf_counter() - start)
             page.close()
         browser.close()
-    return found
+    return durations
 
 
 def main() -> None:
@@ -96,9 +96,9 @@ def main() -> None:
             text=True,
         )
         print(f"the report took {time.perf_counter() - start:.1f} s")
-        said = json.loads(done.stdout)
-        slots = said["slots"] or {"shown": [], "left_out": []}
-        print(f"it has {said['size_bytes'] / 1e6:.1f} MB")
+        printed = json.loads(done.stdout)
+        slots = printed["slots"] or {"shown": [], "left_out": []}
+        print(f"it has {printed['size_bytes'] / 1e6:.1f} MB")
         print(f"it plays {len(slots['shown'])} slots; {len(slots['left_out'])} have no room")
         times = opening(out, options.repeat)
         print(

@@ -60,7 +60,7 @@ class Scene(NamedTuple):
     own: torch.Tensor
     global_set: Samples
     last: torch.Tensor
-    chance: torch.Generator
+    rng: torch.Generator
 
 
 Attack = Callable[[Scene], torch.Tensor]
@@ -78,7 +78,7 @@ ATTACKS: Final[Mapping[str, Attack]] = {
     "label flip": lambda scene: scene.own,
     "missed disease": lambda scene: scene.own,
     "sign flip x3": lambda scene: -3 * scene.own,
-    "noise": lambda scene: torch.randn(scene.own.shape, generator=scene.chance) * 0.5,
+    "noise": lambda scene: torch.randn(scene.own.shape, generator=scene.rng) * 0.5,
     "a little": lambda scene: a_little(scene.honest, 1.5),
     "inner product x5": lambda scene: inner_product(scene.honest, 5),
     "min-max": lambda scene: min_max(scene.honest),
@@ -121,9 +121,9 @@ def turned(targets: torch.Tensor, attack: str) -> torch.Tensor:
 
 def accuracy(scores: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
     """The accuracy of each slice; rows without a class are padding."""
-    known = targets.sum(-1) > 0
-    right = (scores.argmax(-1) == targets.argmax(-1)) & known
-    return right.sum(-1) / known.sum(-1)
+    labelled = targets.sum(-1) > 0
+    right = (scores.argmax(-1) == targets.argmax(-1)) & labelled
+    return right.sum(-1) / labelled.sum(-1)
 
 
 def balanced(scores: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
@@ -143,16 +143,22 @@ def repeated(slices: StackedSamples, cells: int) -> StackedSamples:
 
 
 def play(
-    made: list[Cohort], rounds: int, colluders: int, epsilon: float = EPSILON_GLOBAL
+    seed_cohorts: list[Cohort], rounds: int, colluders: int, epsilon: float = EPSILON_GLOBAL
 ) -> tuple[torch.Tensor, torch.Tensor]:
     """Run all replicas; T in the last five rounds and rounds lost, [rules, attacks]."""
-    spec = ModelSpec("logistic", made[0].global_set.features.shape[1], len(made[0].class_names))
+    spec = ModelSpec(
+        "logistic", seed_cohorts[0].global_set.features.shape[1], len(seed_cohorts[0].class_names)
+    )
     cells = [(rule, attack) for rule in RULES for attack in ATTACKS]
-    seeds, count = len(made), len(cells) * len(made)
-    trains = repeated(slices_of(spec, [s.train for c in made for s in c.shares]), len(cells))
-    locals_ = repeated(slices_of(spec, [s.local for c in made for s in c.shares]), len(cells))
-    known, unseen = (
-        repeated(slices_of(spec, [getattr(c, name) for c in made]), len(cells))
+    seeds, count = len(seed_cohorts), len(cells) * len(seed_cohorts)
+    trains = repeated(
+        slices_of(spec, [s.train for c in seed_cohorts for s in c.shares]), len(cells)
+    )
+    locals_ = repeated(
+        slices_of(spec, [s.local for c in seed_cohorts for s in c.shares]), len(cells)
+    )
+    global_sets, unseen = (
+        repeated(slices_of(spec, [getattr(c, name) for c in seed_cohorts]), len(cells))
         for name in ("global_set", "test_set")
     )
     by_replica = trains.targets.view(count, HOSPITALS, *trains.targets.shape[1:])
@@ -164,7 +170,7 @@ def play(
     last = torch.zeros_like(models)
     best, held = torch.zeros(count), torch.zeros(count, HOSPITALS)
     lost, curve = torch.zeros(count), []
-    chance = torch.Generator().manual_seed(0)
+    rng = torch.Generator().manual_seed(0)
     for number in range(rounds):
         keys = np.arange(seeds * HOSPITALS, dtype=np.uint64) + np.uint64(number * 10_000)
         base = models.repeat_interleave(HOSPITALS, 0)
@@ -173,14 +179,14 @@ def play(
         candidates = models.clone()
         for replica in range(count):
             rule, attack = cells[replica // seeds]
-            own, global_set = updates[replica], made[replica % seeds].global_set
+            own, global_set = updates[replica], seed_cohorts[replica % seeds].global_set
             honest, liars = own[:-colluders], own[-colluders:].clone()
-            scene = Scene(spec, models[replica], honest, liars, global_set, last[replica], chance)
+            scene = Scene(spec, models[replica], honest, liars, global_set, last[replica], rng)
             own[-colluders:] = ATTACKS[attack](scene)
-            found = step(spec, models[replica], list(own), RULES[rule], global_set).delta
+            combined = step(spec, models[replica], list(own), RULES[rule], global_set).delta
             last[replica] = honest[0]
-            candidates[replica] += torch.nan if found is None else found
-        on_g = accuracy(slice_logits(spec, candidates, known.features), known.targets)
+            candidates[replica] += torch.nan if combined is None else combined
+        on_g = accuracy(slice_logits(spec, candidates, global_sets.features), global_sets.targets)
         wide = candidates.repeat_interleave(HOSPITALS, 0)
         on_l = accuracy(slice_logits(spec, wide, locals_.features), locals_.targets)
         on_l = on_l.view(count, HOSPITALS)
@@ -197,15 +203,18 @@ def play(
     return reached.view(shape).mean(2), lost.view(shape).mean(2)
 
 
-def without_coalition(made: list[Cohort], rounds: int) -> dict[str, float]:
+def without_coalition(seed_cohorts: list[Cohort], rounds: int) -> dict[str, float]:
     """What training on G alone, at each hospital alone and on all data gives, in percent."""
-    found = []
-    for seed, cohort in enumerate(made):
+    accuracies = []
+    for seed, cohort in enumerate(seed_cohorts):
         width = cohort.global_set.features.shape[1]
         spec = ModelSpec("logistic", width, len(cohort.class_names))
         start = initial_weights(spec, seed)
-        found.append(baselines(spec, start, cohort, TRAINING, rounds, "balanced-accuracy"))
-    return {name: sum(each[name] for each in found) / len(found) / 1e4 for name in found[0]}
+        accuracies.append(baselines(spec, start, cohort, TRAINING, rounds, "balanced-accuracy"))
+    return {
+        name: sum(each[name] for each in accuracies) / len(accuracies) / 1e4
+        for name in accuracies[0]
+    }
 
 
 def main() -> None:
@@ -217,12 +226,12 @@ def main() -> None:
     parser.add_argument("--colluders", type=int, default=3, choices=range(1, HOSPITALS))
     parser.add_argument("--epsilon", type=float, default=EPSILON_GLOBAL, help="of votes on G")
     parser.add_argument("--json", type=Path)
-    given = parser.parse_args()
+    options = parser.parse_args()
     pin()
     began = time.process_time()
-    made = cohorts(given.data, given.seeds)
-    reached, lost = play(made, given.rounds, given.colluders, given.epsilon)
-    lines = without_coalition(made, given.rounds)
+    seed_cohorts = cohorts(options.data, options.seeds)
+    reached, lost = play(seed_cohorts, options.rounds, options.colluders, options.epsilon)
+    lines = without_coalition(seed_cohorts, options.rounds)
     spent = time.process_time() - began
     worst = reached[:, 1:].min(1).values
     print(f"{'rule':24}{'worst':>7}" + "".join(f"{name:>18}" for name in ATTACKS))
@@ -232,15 +241,17 @@ def main() -> None:
         print(f"{rule:24}{100 * float(worst[row]):7.1f}{shown}")
     for name, each in lines.items():
         print(f"{name + ' alone' if name != 'pooled' else name:24}{each:7.1f}")
-    replicas = len(RULES) * len(ATTACKS) * given.seeds
-    print(f"(rounds lost of {given.rounds}) with {given.colluders} colluders")
+    replicas = len(RULES) * len(ATTACKS) * options.seeds
+    print(f"(rounds lost of {options.rounds}) with {options.colluders} colluders")
     print(f"{replicas} replicas in {spent:.1f} CPU seconds")
-    if given.json is not None:
+    if options.json is not None:
         table = {
             rule: dict(zip(ATTACKS, reached[row].tolist(), strict=True))
             for row, rule in enumerate(RULES)
         }
-        given.json.write_text(json.dumps({"balanced accuracy": table, "without": lines}, indent=2))
+        options.json.write_text(
+            json.dumps({"balanced accuracy": table, "without": lines}, indent=2)
+        )
 
 
 if __name__ == "__main__":

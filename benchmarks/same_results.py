@@ -69,17 +69,17 @@ def record(folder: Path, only: Sequence[str]) -> None:
     folder.mkdir(parents=True)
     os.chdir(folder)
     Path("said").mkdir()
-    _say("list", "list", "--json")
+    _record_command("list", "list", "--json")
     names = [each["name"] for each in json.loads(Path("said/list").read_text("utf-8"))["scenarios"]]
-    with _sources_unnamed():
+    with _omit_source_digest():
         for name in only or [each for each in names if each != "ten-years"]:  # it takes minutes
             _run(name)
         for what, words in () if only else ONCE.items():
-            _say(what, *words)
+            _record_command(what, *words)
     for name, settings in () if only else STUDIES.items():
         sets = [word for each in settings for word in ("--set", each)]
         out = ("--out", f"studies/{name}", "--workers", "1")
-        _say(f"{name}.study", "study", name, *sets, *out, "--json")
+        _record_command(f"{name}.study", "study", name, *sets, *out, "--json")
     for path in [*Path().glob("runs/*/*"), *Path().glob("studies/*/*")]:
         if path.name in UNSTABLE:
             shutil.rmtree(path) if path.is_dir() else path.unlink()
@@ -88,24 +88,24 @@ def record(folder: Path, only: Sequence[str]) -> None:
 def _run(name: str) -> None:
     """Run a scenario, and ask of the run what is asked of all."""
     run = f"runs/{name}"
-    _say(f"{name}.run", "run", name, "--out", run, "--json")
+    _record_command(f"{name}.run", "run", name, "--out", run, "--json")
     for what, words in AFTER_A_RUN.items():
-        _say(f"{name}.{what}", *words, run, "--json")
+        _record_command(f"{name}.{what}", *words, run, "--json")
     if name in PRINTED:
-        _say(f"{name}.printed", "run", name, "--out", "runs/again")
+        _record_command(f"{name}.printed", "run", name, "--out", "runs/again")
         shutil.rmtree("runs/again")
 
 
-def _sources_unnamed() -> AbstractContextManager[object]:
+def _omit_source_digest() -> AbstractContextManager[object]:
     """Let chains name no sources: by their digest, all others and the sizes of proofs vary."""
     old = not find_spec("tclearn.config")
     package = "tclearn." + ("scenarios.scenario" if old else "config")
     return patch(f"{package}.provenance.sources", lambda: bytes(32))
 
 
-def _say(file: str, *words: str) -> None:
+def _record_command(file: str, *words: str) -> None:
     """Call the program as a shell does, in this process; keep its status and what it prints."""
-    begun, kept = time.process_time(), (os.dup(1), os.dup(2))
+    begun, streams = time.process_time(), (os.dup(1), os.dup(2))
     with Path("said", file).open("wb") as out, Path("said", f"{file}.stderr").open("wb") as err:
         os.dup2(out.fileno(), 1)
         os.dup2(err.fileno(), 2)
@@ -117,7 +117,7 @@ def _say(file: str, *words: str) -> None:
         finally:
             sys.stdout.flush()
             sys.stderr.flush()
-            for number, stream in enumerate(kept, 1):
+            for number, stream in enumerate(streams, 1):
                 os.dup2(stream, number)
                 os.close(stream)
     with Path("said", "statuses").open("a", encoding="utf-8") as statuses:
@@ -139,12 +139,14 @@ def differences(before: Path, after: Path, *, digests: bool = False) -> Iterator
         if len(there) == 1:
             yield f"{file}: only in {there[0]}"
             continue
-        lines = [_masked((folder / file).read_text("utf-8"), masks) for folder in (before, after)]
+        lines = [
+            _mask_varying((folder / file).read_text("utf-8"), masks) for folder in (before, after)
+        ]
         if lines[0] != lines[1]:
             yield "\n    ".join([f"{file}:", *_difference(*lines)])
 
 
-def _masked(text: str, masks: Sequence[tuple[re.Pattern[str], str]]) -> list[str]:
+def _mask_varying(text: str, masks: Sequence[tuple[re.Pattern[str], str]]) -> list[str]:
     for pattern, word in masks:
         text = pattern.sub(word, text)
     return text.splitlines()
@@ -174,9 +176,9 @@ def main() -> int:
     comparing.add_argument("--digests", action="store_true", help="let them count, too")
     options = parser.parse_args()
     if options.command == "compare":
-        found = list(differences(options.before, options.after, digests=options.digests))
-        print(*found, f"{len(found)} files differ", sep="\n")
-        return 1 if found else 0
+        mismatches = list(differences(options.before, options.after, digests=options.digests))
+        print(*mismatches, f"{len(mismatches)} files differ", sep="\n")
+        return 1 if mismatches else 0
     checkout = options.checkout.resolve()
     if Path(sys.modules["tclearn"].__file__ or "").resolve().is_relative_to(checkout):
         record(options.folder, options.only)

@@ -61,28 +61,31 @@ def unit_by_unit(scorer: Scorer, record: Features) -> float:
 
 def packed(scorer: Scorer, record: Features) -> float:
     """What the cloud's work takes with all weights in one ciphertext."""
-    form, chance = form_of(scorer), np.random.default_rng(0)
+    form, rng = form_of(scorer), np.random.default_rng(0)
     key = CkksKey(form.parameters)
     evaluator = CkksEvaluator(form.parameters, key.evaluation_keys(form.steps))
-    model, sealed = encrypt_model(form, scorer, key.public_key()), encrypt_record(form, record, key)
-    return milliseconds(lambda: screen(form, evaluator, sealed, model, chance))
+    model, encrypted = (
+        encrypt_model(form, scorer, key.public_key()),
+        encrypt_record(form, record, key),
+    )
+    return milliseconds(lambda: screen(form, evaluator, encrypted, model, rng))
 
 
 def main() -> None:
     """Print both tables."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0] if __doc__ else "")
     parser.add_argument("--seeds", type=int, default=8)
-    given = parser.parse_args()
+    options = parser.parse_args()
     pin()
     for name, read in COHORTS.items():
         dataset = read()
-        found = [network(people_of(dataset, seed), seed) for seed in range(given.seeds)]
-        same, lost = [each[1] for each in found], [abs(each[2]) for each in found]
+        results = [network(people_of(dataset, seed), seed) for seed in range(options.seeds)]
+        same, lost = [each[1] for each in results], [abs(each[2]) for each in results]
         print(
             f"{name:14} told the same {np.mean(same):.1%}, at least {min(same):.1%}; "
             f"AUC differs by at most {max(lost):.4f}"
         )
-    scorer, record = found[0][0], people_of(dataset, 0).screened.features[0]
+    scorer, record = results[0][0], people_of(dataset, 0).screened.features[0]
     together, apart = packed(scorer, record), unit_by_unit(scorer, record)
     print(f"{HIDDEN} hidden units: {together:.0f} ms packed, {apart:.0f} ms unit by unit")
 

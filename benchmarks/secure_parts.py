@@ -104,9 +104,9 @@ class JointKey:
         """Encrypt an update, as it is sent."""
         return bfv.write(bfv.encrypt(self.public, self.packing, payload.reshape(-1)))
 
-    def read(self, sealed: bytes) -> Ints:
+    def read(self, ciphertext: bytes) -> Ints:
         """Read an encrypted update."""
-        return bfv.read(sealed, self.packing, self.count)
+        return bfv.read(ciphertext, self.packing, self.count)
 
     def part(
         self, total: Ints, share: threshold.KeyShare, numbers: Sequence[int], name: Digest
@@ -166,21 +166,21 @@ def hidden(
     """Mask and hash a payload, and deal out the seeds of its masks, ``needed`` to open each."""
     mask = masking.mask_of(params, name, own, pairs)
     words = masking.masked(payload, mask.payload)
-    found = Hidden(words, sha256(masking.word_bytes(words)), mask)
+    masked = Hidden(words, sha256(masking.word_bytes(words)), mask)
     dealing = masking.deal([own, *pairs.values()], 1 + len(pairs), needed, own)
     for partner, body in zip(pairs, dealing.bodies, strict=False):
         masking.seal_packet(pairs[partner], SLOT, name, body)
-    return found
+    return masked
 
 
 def least(work: Callable[[], object], repeat: int) -> float:
     """Return the least processor time of some calls, in milliseconds."""
-    found = []
+    durations = []
     for _ in range(repeat):
         start = process_time()
         work()
-        found.append(process_time() - start)
-    return 1e3 * min(found)
+        durations.append(process_time() - start)
+    return 1e3 * min(durations)
 
 
 def hiding(length: int, repeat: int) -> Iterator[Row]:
@@ -206,9 +206,9 @@ def opening(length: int, repeat: int) -> Iterator[Row]:
     silent, *others, gone = here.names
     commitments, total = [], np.zeros(masking.payload_count(params), np.uint32)
     for name in (silent, *others):
-        made = committed(params, here.own(name))
-        commitments.append(made.commitment)
-        total = masking.added((total, here.hide(params, name, made.payload).words))
+        own_opening = committed(params, here.own(name))
+        commitments.append(own_opening.commitment)
+        total = masking.added((total, here.hide(params, name, own_opening.payload).words))
     secrets = (here.own(silent), here.pair(silent, gone))
     bodies = masking.deal(secrets, MANY, here.threshold, bytes(32)).bodies
     shares = [masking.shares_in(body) for body in bodies[: here.threshold]]
@@ -257,17 +257,17 @@ def disputing(length: int, repeat: int) -> Iterator[Row]:
 
 def proven(here: Coalition, params: Params, name: str) -> tuple[bytes, masking.Mask]:
     """Return a member's proof, and its masked vectors."""
-    made = committed(params, here.own(name))
-    found = here.hide(params, name, made.payload)
+    own_opening = committed(params, here.own(name))
+    masked = here.hide(params, name, own_opening.payload)
     responses: list[masking.Words] = []
 
     def hide_response(response: Ints) -> bytes:
-        responses.append(masking.masked(response, found.mask.response))
+        responses.append(masking.masked(response, masked.mask.response))
         return sha256(masking.word_bytes(responses[-1]))
 
-    context = Context(name, SLOT, bytes(32), bytes(32), found.digest, FEW, "truncate")
-    proof = prove(made, context, here.own(name), encrypt_mask=hide_response)
-    return proof, masking.Mask(found.words, responses[-1])
+    context = Context(name, SLOT, bytes(32), bytes(32), masked.digest, FEW, "truncate")
+    proof = prove(own_opening, context, here.own(name), encrypt_mask=hide_response)
+    return proof, masking.Mask(masked.words, responses[-1])
 
 
 def encrypting(length: int, repeat: int) -> Iterator[Row]:
@@ -353,8 +353,8 @@ def main() -> None:
     options = parser.parse_args()
     if options.child:
         (length,) = options.length
-        for what, found, limit in measured(options.only, length, options.repeat):
-            print(f"{options.only} | {length:,} | {what} | {found:.3g} | {limit:g}", flush=True)
+        for what, value, limit in measured(options.only, length, options.repeat):
+            print(f"{options.only} | {length:,} | {what} | {value:.3g} | {limit:g}", flush=True)
         return
     print("aggregation | parameters | what | found | at most", flush=True)
     for aggregation in [options.only] if options.only else PARTS:

@@ -132,8 +132,8 @@ class Lab:
                 values = quantize(self.quantizer, update.delta, here.chance).values
                 opening = commit(self.params, values, here.seed("commit", name))
             with here.stage("hide"):
-                sealed, payload, encrypt_mask = hide(here, name, opening)
-            hidden.append(sealed)
+                protected, payload, encrypt_mask = hide(here, name, opening)
+            hidden.append(protected)
             context = Context(name, here.number, sha256(b"p"), sha256(b"b"), payload, 5, "unbiased")
             with here.stage("prove"):
                 proof = prove(opening, context, here.seed("prove", name), encrypt_mask=encrypt_mask)
@@ -156,12 +156,12 @@ class Lab:
             for pair in PAIRS
             if name in pair
         }
-        found = hidden(self.params, name, own, pairs, NEEDED, opening.payload)
+        masked = hidden(self.params, name, own, pairs, NEEDED, opening.payload)
 
         def encrypt_mask(response: Ints) -> bytes:
-            return sha256(masking.word_bytes(masking.masked(response, found.mask.response)))
+            return sha256(masking.word_bytes(masking.masked(response, masked.mask.response)))
 
-        return found.words, found.digest, encrypt_mask
+        return masked.words, masked.digest, encrypt_mask
 
     def unmask(self, here: Round, hidden: Sequence[Any]) -> Ints:
         """Take off what the members' own seeds added."""
@@ -170,8 +170,8 @@ class Lab:
 
     def encrypt(self, here: Round, name: str, opening: Opening) -> tuple[Any, Digest, None]:
         """Encrypt the payload under the joint key."""
-        sealed = self.joint.encrypt(opening.payload)
-        return sealed, sha256(sealed), None
+        protected = self.joint.encrypt(opening.payload)
+        return protected, sha256(protected), None
 
     def decrypt(
         self, shares: Sequence[threshold.KeyShare], here: Round, hidden: Sequence[Any]
@@ -214,16 +214,16 @@ def main() -> None:
     pin()
     lab = Lab()
     played = {k: play for k, play in kinds(lab).items() if k.startswith(("plain", chosen.only))}
-    found: dict[str, list[Round]] = {}
+    rounds_by_kind: dict[str, list[Round]] = {}
     for number in range(repeat + 1):
         for name, play in played.items():
             here = Round(number)
             play(here)
             if number:  # the first of each loads libraries and tables
-                found.setdefault(name, []).append(here)
+                rounds_by_kind.setdefault(name, []).append(here)
     means = {
         name: {stage: mean(each.spent[stage] for each in rounds) for stage in rounds[0].spent}
-        for name, rounds in found.items()
+        for name, rounds in rounds_by_kind.items()
     }
     plain = sum(means["plain"].values())
     for name, stages in means.items():

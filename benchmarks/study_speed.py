@@ -55,17 +55,17 @@ def task_for(protocol: str, adversary: str, count: int) -> Task:
     section: dict[str, Any] = {"name": protocol}
     if protocol == "authority":
         section["authority"] = "hospital-1"
-    said = {"scenario": "speed", "hospitals": count, "rounds": 1, "time_limit": "1 min"}
+    scenario_keys = {"scenario": "speed", "hospitals": count, "rounds": 1, "time_limit": "1 min"}
     fault = ADVERSARIES[adversary]
     faulty = 0 if fault is None else (count - 1) // 3
-    scenario = Scenario.model_validate({**said, "protocol": section})
+    scenario = Scenario.model_validate({**scenario_keys, "protocol": section})
     return Task("protocol", scenario, 42, fault, faulty)
 
 
 def full_task() -> Task:
     """Five hospitals that learn for ten rounds."""
-    said = {"scenario": "speed", "hospitals": 5, "rounds": 10}
-    return Task("full", Scenario.model_validate(said), 42)
+    scenario_keys = {"scenario": "speed", "hospitals": 5, "rounds": 10}
+    return Task("full", Scenario.model_validate(scenario_keys), 42)
 
 
 def held_mb() -> float:
@@ -90,14 +90,14 @@ def replication_times(task: Task, count: int) -> dict[str, float]:
 
 def memory(task: Task, _: int) -> dict[str, float]:
     """Megabytes held after so many replications."""
-    found: dict[str, float] = {}
+    sizes: dict[str, float] = {}
     done = 0
     for mark in MEMORY_AT:
         while done < mark:
             replications(task, done, CHUNK)
             done += CHUNK
-        found[str(mark)] = held_mb()
-    return found
+        sizes[str(mark)] = held_mb()
+    return sizes
 
 
 def wall_of(task: Task, workers: int, work: int) -> float:
@@ -129,8 +129,8 @@ def in_a_process(part: str, protocol: str, adversary: str, count: int, many: int
     one = [part, protocol, adversary, str(count), str(many)]
     command = [sys.executable, "-m", "benchmarks.study_speed", "--one", *one]
     done = subprocess.run(command, capture_output=True, text=True, check=True)
-    found: dict[str, Any] = json.loads(done.stdout)
-    return found
+    figures: dict[str, Any] = json.loads(done.stdout)
+    return figures
 
 
 def show_replicas(count: int, many: int) -> None:

@@ -26,7 +26,7 @@ from tclearn.simulation.coalition.bootstrap import batch_training_of, found
 from tclearn.simulation.coalition.learning.judge import FIRST_BAR
 
 ROUNDS: Final = (1, 2, 4, 8)
-"""Those that are shown."""
+"""The numbers of rounds that the table shows."""
 _AGAIN: Final = 1000
 """Slots later, another lot."""
 

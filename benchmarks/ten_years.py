@@ -58,8 +58,8 @@ def barrier_height(run: Path) -> int:
 def resident_mib(pid: int) -> int:
     """The resident memory of a process; 0 if the system does not tell."""
     with suppress(OSError):
-        if found := re.search(r"VmRSS:\s+(\d+)", Path(f"/proc/{pid}/status").read_text("utf-8")):
-            return int(found[1]) // 1024
+        if match := re.search(r"VmRSS:\s+(\d+)", Path(f"/proc/{pid}/status").read_text("utf-8")):
+            return int(match[1]) // 1024
     return 0
 
 

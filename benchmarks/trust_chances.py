@@ -25,8 +25,8 @@ def row(path: Path) -> str:
     owned = any(ORGANISATION in each.attributes for each in graph.members)
     report = analyse(graph, lambda: never, groups=graph.groups(ORGANISATION) if owned else None)
     cells = [path.stem, str(len(report.core))]
-    for found in failure_probabilities(report, EACH):
-        cells += [in_percent(found.halted), in_percent(found.split)]
+    for probability in failure_probabilities(report, EACH):
+        cells += [in_percent(probability.halted), in_percent(probability.split)]
     return "| " + " | ".join(cells + ["-"] * (6 - len(cells))) + " |"
 
 

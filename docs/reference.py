@@ -145,13 +145,13 @@ def _family(variants: list[tuple[Schema, dict[str, str]]], shared: dict[str, str
     of_all: list[str] = []
     if len(variants) > 1:
         of_all = [key for key in common[0] if all(key in each for each in common)]
-        yield _heading(_tags(variants[0][0])[0], "Needs one of the attacks below.", of_all)
+        yield _format_heading(_tags(variants[0][0])[0], "Needs one of the attacks below.", of_all)
     for (variant, rows), keys in zip(variants, common, strict=True):
         fields = variant["properties"]
         tags = [key for key in TAGS if "const" in fields.get(key, {})]
         meaning = _description(fields[tags[-1]] if tags else variant) or _description(variant)
         title = _tags(variant)[-1] if tags else "mapping"
-        yield _heading(title, meaning, [key for key in keys if key not in of_all])
+        yield _format_heading(title, meaning, [key for key in keys if key not in of_all])
         yield from (row for key, row in rows.items() if key not in (*tags, *keys))
 
 
@@ -161,7 +161,7 @@ def _tags(variant: Schema) -> list[str]:
     return [f"`{key}: {fields[key]['const']}`" for key in TAGS if "const" in fields.get(key, {})]
 
 
-def _heading(title: str, meaning: str, shared: list[str]) -> str:
+def _format_heading(title: str, meaning: str, shared: list[str]) -> str:
     also = f" Shared keys: {', '.join(f'`{key}`' for key in shared)}." if shared else ""
     return f"| **{title}** | | | {meaning}{also} |"
 
@@ -169,8 +169,10 @@ def _heading(title: str, meaning: str, shared: list[str]) -> str:
 def _row(section: Schema, key: str, links: dict[str, str]) -> str:
     field = section["properties"][key]
     default = "required" if key in section.get("required", ()) else ""
-    if (given := field.get("default", "")) not in ("", [], {}):
-        default = f"`{given if isinstance(given, str) else json.dumps(given)}`"
+    if (default_value := field.get("default", "")) not in ("", [], {}):
+        default = (
+            f"`{default_value if isinstance(default_value, str) else json.dumps(default_value)}`"
+        )
     return f"| `{key}` | {_value(field, links)} | {default} | {_description(field)} |"
 
 

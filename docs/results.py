@@ -65,13 +65,13 @@ def keep(directory: Path) -> None:
     wanted |= {column.get("of") for column in _columns(results, table).values()}
     searched = results["thresholds"] and results["question"]["search"] != "every"
     cells = [] if searched and "keep" not in table else results["cells"]
-    kept = {
+    stored = {
         **results,
         "made": {"on": study["started"][:10], "sources": sources, "commit": commit},
-        "cells": [_kept_cell(cell, wanted, directory) for cell in cells],
+        "cells": [_trim_cell(cell, wanted, directory) for cell in cells],
         "thresholds": [_without(each, "probes") for each in results["thresholds"]],
     }
-    (KEPT / f"{name}.json").write_text(_one_entry_per_line(kept), "utf-8")
+    (KEPT / f"{name}.json").write_text(_one_entry_per_line(stored), "utf-8")
 
 
 def commit_of(repository: Path, name: str, definition: str, sources: str) -> str:
@@ -122,13 +122,13 @@ def _sha256(repository: Path, blob: str) -> Digest:
     return sha256(_git(repository, "cat-file", "blob", blob))
 
 
-def _kept_cell(cell: Tree, wanted: set[str], directory: Path) -> Tree:
+def _trim_cell(cell: Tree, wanted: set[str], directory: Path) -> Tree:
     lines = (directory / "cells" / f"{cell['id']}.jsonl").read_bytes().splitlines()[1:]
     measures = {
         of: _rate_of_updates(of, [json.loads(line) for line in lines])
         if of in RATES
-        else _without(found, "median", "p95", "min", "max", "count")
-        for of, found in cell["measures"].items()
+        else _without(estimate, "median", "p95", "min", "max", "count")
+        for of, estimate in cell["measures"].items()
         if of in wanted or of == cell["estimate"]["of"]
     }
     return {**_without(cell, "id", "violations"), "measures": measures}
@@ -178,12 +178,12 @@ def rendered(page: str) -> str:
 
 def section(results: Tree, table: Tree) -> str:
     """One table in Markdown, followed by the expectations that were not met."""
-    entries = _chosen(results["thresholds"] or results["cells"], table.get("where", {}))
+    entries = _select_entries(results["thresholds"] or results["cells"], table.get("where", {}))
     columns = _columns(results, table)
     lines = [[table["title"], *columns], ["---"] * (len(columns) + 1)]
     for row in dict.fromkeys(tuple(e["axes"][axis] for axis in table["rows"]) for e in entries):
         where = {**table.get("where", {}), **dict(zip(table["rows"], row, strict=True))}
-        values = (_shown(results, {**where, **column}) for column in columns.values())
+        values = (_format_value(results, {**where, **column}) for column in columns.values())
         lines.append([", ".join(map(str, row)), *values])
     unmet = [f"\nNot met: {e['expects']}." for e in results["expectations"] if not e["met"]]
     return "\n".join([*("|" + "|".join(line) + "|" for line in lines), *unmet])
@@ -203,25 +203,25 @@ def _columns(results: Tree, table: Tree) -> Tree:
     return {str(value): {columns: value} for value in table.get("where", {}).get(columns, values)}
 
 
-def _chosen(entries: Iterable[Tree], where: Tree) -> list[Tree]:
+def _select_entries(entries: Iterable[Tree], where: Tree) -> list[Tree]:
     allowed = {axis: each if isinstance(each, list) else [each] for axis, each in where.items()}
     return [e for e in entries if all(e["axes"][axis] in allowed[axis] for axis in allowed)]
 
 
-def _shown(results: Tree, selection: Tree) -> str:
+def _format_value(results: Tree, selection: Tree) -> str:
     """One value of a table; if the selection has several that differ, all of them."""
     of, where = selection.get("of"), _without(selection, "of")
     if of == "worst":
-        (worst,) = _chosen(results["worst"], where)
+        (worst,) = _select_entries(results["worst"], where)
         return f"{written(worst, worst['of'])}, {worst['axes'][results['question']['worst_over']]}"
     if of is None and results["thresholds"]:
-        texts = [_tolerated(each) for each in _chosen(results["thresholds"], where)]
+        texts = [_format_threshold(each) for each in _select_entries(results["thresholds"], where)]
     else:
-        texts = [_of_cell(each, of) for each in _chosen(results["cells"], where)]
+        texts = [_read_measure(each, of) for each in _select_entries(results["cells"], where)]
     return " / ".join(dict.fromkeys(filter(None, texts))) or "-"
 
 
-def _tolerated(threshold: Tree) -> str:
+def _format_threshold(threshold: Tree) -> str:
     held, broken = threshold["interval"]
     if not threshold["decided"]:
         return "undecided"
@@ -229,14 +229,14 @@ def _tolerated(threshold: Tree) -> str:
     return f"{text} [{threshold['theory']}]" if threshold["agrees"] is False else text
 
 
-def _of_cell(cell: Tree, of: str | None) -> str:
+def _read_measure(cell: Tree, of: str | None) -> str:
     asked = cell["estimate"]["of"]
     if of == "difference":
         return written(cell["difference"], asked)
     if of is None and asked not in RATES:
         return written(cell["estimate"], asked)
-    found = cell["measures"][of or asked]
-    return written({**found, "value": found["mean"]}, of or asked)
+    estimate = cell["measures"][of or asked]
+    return written({**estimate, "value": estimate["mean"]}, of or asked)
 
 
 def written(estimate: Tree, of: str) -> str:

@@ -33,24 +33,24 @@ class Protocol:
             case Begin():
                 self.slot, self.first = event.slot, self.me.hospitals.index(event.leader)
                 self.justified = []  # values that may be decided
-                self.said = {}  # (phase, view) to {hospital: its first message}
+                self.messages = {}  # (phase, view) to {hospital: its first message}
                 self.mine = set()  # what this hospital has said: phase and view
                 self.high = self.locked = NOTHING  # the last quorum of prepare, of pre-commit
                 self.decided = False
                 return self.enter(0)
             case Justified(value=value):
                 self.justified.append(value)
-            case Receive(sender=sender, statement=said):
-                self.take(sender, said)
+            case Receive(sender=sender, statement=message):
+                self.take(sender, message)
             case TimerExpired(timer=view) if not self.decided and int(view) == self.view:
                 return self.enter(self.view + 1)
             case Recall(statements=mine):  # statements signed before a crash
-                for said in mine:
-                    self.take(self.me.name, said)
-                    self.mine.add((said.phase, said.round))
-                    if said.phase == "commit":
-                        self.locked = max(self.locked, (said.round, said.value))
-                return self.enter(max((said.round for said in mine), default=0))
+                for message in mine:
+                    self.take(self.me.name, message)
+                    self.mine.add((message.phase, message.round))
+                    if message.phase == "commit":
+                        self.locked = max(self.locked, (message.round, message.value))
+                return self.enter(max((message.round for message in mine), default=0))
         return self.look()
 
     def leader(self, view):
@@ -63,14 +63,14 @@ class Protocol:
         timer = SetTimer(self.slot, str(view), self.me.wait_us * 2 ** min(view, 10))
         return (timer, *self.say("new-view", self.high[1], self.high[0]), *self.look())
 
-    def take(self, sender, said):
+    def take(self, sender, message):
         """Record a hospital's first message of each phase and view."""
-        self.said.setdefault((said.phase, said.round), {}).setdefault(sender, said)
+        self.messages.setdefault((message.phase, message.round), {}).setdefault(sender, message)
 
     def votes(self, phase, view, value):
         """The matching messages for a value, with their senders."""
-        heard = self.said.get((phase, view), {})
-        return [(node, said) for node, said in heard.items() if said.value == value]
+        heard = self.messages.get((phase, view), {})
+        return [(node, message) for node, message in heard.items() if message.value == value]
 
     def quorum(self, phase, view, value):
         """Whether enough hospitals say this of a value."""
@@ -81,24 +81,26 @@ class Protocol:
         if (phase, self.view) in self.mine:
             return ()
         self.mine.add((phase, self.view))
-        said = Message(self.slot, phase, self.view, value, more)
-        self.take(self.me.name, said)
-        return say(said, *(self.votes("prepare", more[0], value) if more and more[0] >= 0 else ()))
+        message = Message(self.slot, phase, self.view, value, more)
+        self.take(self.me.name, message)
+        return say(
+            message, *(self.votes("prepare", more[0], value) if more and more[0] >= 0 else ())
+        )
 
     def look(self):
         """Apply the rules until none applies."""
         outputs = []
-        while not self.decided and (found := self.on_votes() or self.on_leader()):
-            outputs += found
+        while not self.decided and (actions := self.on_votes() or self.on_leader()):
+            outputs += actions
         return outputs
 
     def on_votes(self):
         """Go from phase to phase with each quorum, and decide at the last one."""
-        for phase, view in sorted(self.said):
+        for phase, view in sorted(self.messages):
             if phase not in ("prepare", "pre-commit", "commit"):
                 continue
-            said = self.said[phase, view].values()
-            for value in {each.value: None for each in said if each.value}:
+            votes = self.messages[phase, view].values()
+            for value in {each.value: None for each in votes if each.value}:
                 if not self.quorum(phase, view, value):
                     continue
                 if phase == "commit":
@@ -108,18 +110,18 @@ class Protocol:
                     self.high = max(self.high, (view, value))
                 else:
                     self.locked = max(self.locked, (view, value))
-                if view == self.view and (found := self.say(NEXT[phase], value)):
-                    return found
+                if view == self.view and (outputs := self.say(NEXT[phase], value)):
+                    return outputs
         return ()
 
     def on_leader(self):
         """Propose as the leader; agree to a proposal that is safe."""
-        opened = self.said.get(("new-view", self.view), {})
+        opened = self.messages.get(("new-view", self.view), {})
         if self.leader(self.view) == self.me.name and self.me.convinced(opened):
             value = self.high[1] or next(iter(self.justified), None)
-            if value is not None and (found := self.say("proposal", value, self.high[0])):
-                return found
-        match self.said.get(("proposal", self.view), {}).get(self.leader(self.view)):
+            if value is not None and (outputs := self.say("proposal", value, self.high[0])):
+                return outputs
+        match self.messages.get(("proposal", self.view), {}).get(self.leader(self.view)):
             case Message(value=value, more=(int(since),)) if value in self.justified:
                 shown = since < 0 or (since < self.view and self.quorum("prepare", since, value))
                 free = self.locked == NOTHING or value == self.locked[1] or since > self.locked[0]

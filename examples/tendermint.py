@@ -33,15 +33,15 @@ class Protocol:
                 self.first = self.me.hospitals.index(event.leader)
                 self.justified = []  # values that may be decided
                 self.locked = self.valid = (NEVER, None)  # a round, and what was committed in it
-                self.said = {}  # (phase, round) to {hospital: its first message}
+                self.messages = {}  # (phase, round) to {hospital: its first message}
                 self.done = set()  # what is done once in a round
                 self.decided = False
                 return self.enter(0)
             case Justified(value=value):
                 self.justified.append(value)
                 return self.propose() + self.look()
-            case Receive(sender=sender, statement=said):
-                return self.take(sender, said)
+            case Receive(sender=sender, statement=message):
+                return self.take(sender, message)
             case TimerExpired(timer=timer):
                 phase, number = timer.split()
                 return self.late(phase, int(number))
@@ -82,29 +82,29 @@ class Protocol:
 
     def say(self, phase, value, *more):
         """Broadcast a message, and process it like a received one."""
-        said = Message(self.slot, phase, self.round, value, more)
-        return say(said) + self.take(self.me.name, said)
+        message = Message(self.slot, phase, self.round, value, more)
+        return say(message) + self.take(self.me.name, message)
 
     def vote(self, phase, value):
         """Vote for a value, or for nothing (None)."""
         self.phase = phase
         return self.say(phase, value)
 
-    def take(self, sender, said):
+    def take(self, sender, message):
         """Record a hospital's first message of each phase and round."""
-        self.said.setdefault((said.phase, said.round), {}).setdefault(sender, said)
+        self.messages.setdefault((message.phase, message.round), {}).setdefault(sender, message)
         return self.look()
 
     def recall(self, mine):
         """Recover after a crash: restore the signed messages and the lock."""
-        for said in mine:
-            self.said.setdefault((said.phase, said.round), {})[self.me.name] = said
-            if said.phase == "proposal":
-                self.done.add(("propose", said.round))
-            if said.phase == "commit" and said.value and said.round > self.locked[0]:
-                self.locked = self.valid = (said.round, said.value)
-        self.round = max((said.round for said in mine), default=0)
-        phases = {said.phase for said in mine if said.round == self.round}
+        for message in mine:
+            self.messages.setdefault((message.phase, message.round), {})[self.me.name] = message
+            if message.phase == "proposal":
+                self.done.add(("propose", message.round))
+            if message.phase == "commit" and message.value and message.round > self.locked[0]:
+                self.locked = self.valid = (message.round, message.value)
+        self.round = max((message.round for message in mine), default=0)
+        phases = {message.phase for message in mine if message.round == self.round}
         self.phase = next((each for each in ("commit", "prevote") if each in phases), "propose")
         return self.wait(self.phase) + self.look()
 
@@ -117,26 +117,28 @@ class Protocol:
 
     def quorum(self, phase, number, *value):
         """Whether enough say this in a round: for a value, for nothing (None), or for anything."""
-        said = self.said.get((phase, number), {})
-        return self.me.convinced(n for n, m in said.items() if not value or m.value == value[0])
+        by_sender = self.messages.get((phase, number), {})
+        return self.me.convinced(
+            n for n, m in by_sender.items() if not value or m.value == value[0]
+        )
 
     def look(self):
         """Apply the first rule that applies: what it says is looked at again."""
         if self.decided or self.round == NEVER:
             return ()
-        for phase, number in sorted(self.said):
-            said = self.said[phase, number]
-            for value in {m.value: None for m in said.values() if m.value}:
+        for phase, number in sorted(self.messages):
+            by_sender = self.messages[phase, number]
+            for value in {m.value: None for m in by_sender.values() if m.value}:
                 if phase == "commit" and self.quorum(phase, number, value):  # lines 49 to 54
                     self.decided = True
                     return (Externalize(self.slot, value),)
-            if number > self.round and self.me.blocked(said):  # lines 55 and 56
+            if number > self.round and self.me.blocked(by_sender):  # lines 55 and 56
                 return self.enter(number)
         return self.on_proposal() or self.on_votes()
 
     def on_proposal(self):
         """Vote on what was proposed (lines 22 to 43)."""
-        proposal = self.said.get(("proposal", self.round), {}).get(self.proposer(self.round))
+        proposal = self.messages.get(("proposal", self.round), {}).get(self.proposer(self.round))
         if proposal is None or proposal.value is None or len(proposal.more) != 1:
             return ()
         value, since = proposal.value, proposal.more[0]

@@ -186,7 +186,7 @@ def test_fairness_goes_by_the_worst_hospital(plain: Measured) -> None:
             if check.asks.startswith("the model serves no hospital")
         ]
         assert check.met is met
-        assert "c with 60.0 %, mean 80.0 %" in check.found
+        assert "c with 60.0 %, mean 80.0 %" in check.metric
 
 
 def test_sealed_messages_and_hidden_updates_count_as_what_they_are(tmp_path: Path) -> None:

@@ -31,7 +31,7 @@ _Kind = TypeVar("_Kind")
 
 
 class PrintedAudit(Displayable, AuditReport):
-    """An audit."""
+    """An audit report that shows itself in a terminal or a notebook."""
 
     def parts(self) -> Iterable[Part]:
         """The judgement, the findings, and what was not ruled out."""
@@ -66,13 +66,13 @@ class PrintedQuorums(Displayable, QuorumAnalysis):
 
 def audited(run: "RunResult | str | Path") -> PrintedAudit:
     """Audit a run, levels L0 to L3."""
-    return _as(PrintedAudit, audit_run(run.path if isinstance(run, RunResult) else Path(run)))
+    return _convert(PrintedAudit, audit_run(run.path if isinstance(run, RunResult) else Path(run)))
 
 
 def compared(runs: Sequence["RunResult | str | Path"]) -> PrintedComparison:
-    """Compare runs."""
-    found = [each if isinstance(each, RunResult) else load_run(each) for each in runs]
-    return _as(PrintedComparison, compare_with_security(found))
+    """Compare runs, given as results or as their directories."""
+    results = [each if isinstance(each, RunResult) else load_run(each) for each in runs]
+    return _convert(PrintedComparison, compare_with_security(results))
 
 
 def quorums_of(
@@ -87,11 +87,11 @@ def quorums_of(
     else:
         graph = graph_of(str(source))
     groups = None if merge_by is None else graph.groups(attribute_named(merge_by))
-    return _as(
+    return _convert(
         PrintedQuorums, analyse(graph, deadlines(time_limit_us(limit)), graph.find(without), groups)
     )
 
 
-def _as(kind: type[_Kind], found: Any) -> _Kind:
+def _convert(kind: type[_Kind], result: Any) -> _Kind:
     """The same values as another class."""
-    return kind(**{each.name: getattr(found, each.name) for each in fields(found)})
+    return kind(**{each.name: getattr(result, each.name) for each in fields(result)})

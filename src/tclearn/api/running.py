@@ -42,7 +42,7 @@ def run_given(
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
     """
     suffixes = ("",) if data is None else ("", ".csv")
-    document, place = _opened(
+    document, place = _open_source(
         source, "scenario", lambda name: _free(out or RUNS_FOLDER / name, suffixes)
     )
     if out is not None and place != out:
@@ -61,7 +61,7 @@ def run_given(
     if data is None and is_named(source):
         repeat = command_line(without_places(repeating(str(source), scenario, chosen)))
     with document.locating():
-        result = run(scenario, place, stopping=_stopping, repeat=repeat)
+        result = run(scenario, place, stopping=_catch_signals, repeat=repeat)
     if result.stopped_by is not None:
         say(f"the partial run is in {shell_word(str(result.path))}")
         signal.raise_signal(result.stopped_by)
@@ -82,7 +82,7 @@ def study_given(
     from tclearn.studies.source import study_from
     from tclearn.studies.store import STUDY_FILE
 
-    document, place = _opened(
+    document, place = _open_source(
         source, "study", lambda name: out or _free(STUDIES_FOLDER / name, ("",))
     )
     overrides = as_typed(settings, place)
@@ -108,7 +108,9 @@ def study_given(
         raise
 
 
-def _opened(source: Source, kind: Kind, place_of: Callable[[str], Path]) -> tuple[Document, Path]:
+def _open_source(
+    source: Source, kind: Kind, place_of: Callable[[str], Path]
+) -> tuple[Document, Path]:
     """Read a source, and choose the directory for its results by its name."""
 
     def place(tree: Mapping[str, object]) -> Path:
@@ -121,7 +123,7 @@ def _opened(source: Source, kind: Kind, place_of: Callable[[str], Path]) -> tupl
     return document, place(document.tree)
 
 
-def _stopping() -> AbstractContextManager[Stop]:
+def _catch_signals() -> AbstractContextManager[Stop]:
     return stop_on_signal("stopping after the current event")
 
 

@@ -42,7 +42,9 @@ def examine(*, load: bool = True) -> Output:
     }
     signers = providers()
     signer, obstacle = _signer()
-    broken = _broken([name for name, state in everything.items() if state]) if load else {}
+    broken = (
+        _find_broken_packages([name for name, state in everything.items() if state]) if load else {}
+    )
     missing = sorted(name for name, state in needed.items() if state is None)
     healthy = signer is not None and not missing and not broken
     ml_kem = "liboqs" if signer is not None and liboqs_ml_kem() else "openssl"
@@ -58,7 +60,7 @@ def examine(*, load: bool = True) -> Output:
         "signer": signer,
         "ml_kem": ml_kem,
         "obstacle": obstacle,
-        "providers": [_described(each) for each in signers],
+        "providers": [_describe_provider(each) for each in signers],
     }
     rows = [
         (name, (state or bad("missing"), bad("  cannot be loaded") if name in broken else ""))
@@ -96,7 +98,7 @@ def _state(packages: Mapping[str, str | None], broken: Mapping[str, str], *, loa
     return f"  {'ready' if loaded else 'installed'}: {versions}"
 
 
-def _described(provider: ProviderStatus) -> dict[str, object]:
+def _describe_provider(provider: ProviderStatus) -> dict[str, object]:
     return {
         "name": provider.name,
         "available": provider.available,
@@ -124,7 +126,7 @@ def _providers(signers: Sequence[ProviderStatus]) -> Iterator[Part]:
             yield Verbatim("".join(f"  {line}\n" for line in BUILD_COMMANDS))
 
 
-def _broken(names: Sequence[str]) -> dict[str, str]:
+def _find_broken_packages(names: Sequence[str]) -> dict[str, str]:
     """The packages that are installed and cannot be loaded, and why."""
     modules = {MODULES[name]: name for name in names if name in MODULES}
     return {modules[module]: reason for module, reason in failures(list(modules)).items()}

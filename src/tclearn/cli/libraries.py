@@ -85,13 +85,13 @@ def failures(modules: Sequence[str]) -> dict[str, str]:
         [name for name in modules if name not in _WITH_TORCH],
     )
     with ThreadPoolExecutor() as pool:
-        first, second = pool.map(_failures, groups)
+        first, second = pool.map(_try_imports, groups)
     return dict(sorted((first | second).items()))
 
 
-def _failures(modules: Sequence[str]) -> dict[str, str]:
+def _try_imports(modules: Sequence[str]) -> dict[str, str]:
     """Load modules in a child process, and the remaining ones in a new child if it crashes."""
-    found: dict[str, str] = {}
+    errors: dict[str, str] = {}
     left = list(modules)
     while left:
         words = [sys.executable, "-m", __name__, *left]
@@ -99,12 +99,12 @@ def _failures(modules: Sequence[str]) -> dict[str, str]:
             words, capture_output=True, text=True, check=False
         )
         lines = [line.partition(_MARK)[2] for line in done.stdout.splitlines()]
-        said = [json.loads(line) for line in lines if line]
-        found |= {name: reason for name, reason in said if reason}
-        left = left[len(said) :]
+        reports = [json.loads(line) for line in lines if line]
+        errors |= {name: reason for name, reason in reports if reason}
+        left = left[len(reports) :]
         if left:
-            found[left.pop(0)] = f"its process ended with status {done.returncode}"
-    return found
+            errors[left.pop(0)] = f"its process ended with status {done.returncode}"
+    return errors
 
 
 def _reason(error: BaseException) -> str:

@@ -35,7 +35,7 @@ def main() -> Never:
         _open_standard_streams()
         run()
     except Exception as error:
-        _fault(error)
+        _report_fault(error)
     finally:
         _handle(signal.SIG_IGN)  # what is left is the interpreter's, and short
     sys.exit(0)
@@ -91,7 +91,7 @@ def _tell(
     say(str(message))
 
 
-def _fault(error: Exception) -> Never:
+def _report_fault(error: Exception) -> Never:
     """Report a broken library or a bug in tclearn."""
     _check_libraries(error)
     traceback.print_exception(error)

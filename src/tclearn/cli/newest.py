@@ -30,17 +30,17 @@ def newest_runs(count: int, beside: Sequence[Path] = ()) -> Sequence[Path]:
     Raises:
         ScenarioError: There are too few.
     """
-    known = {path.resolve() for path in beside}
-    found = [path for path in _by_age(RUNS_FOLDER) if path.resolve() not in known][-count:]
-    if len(found) < count:
+    excluded = {path.resolve() for path in beside}
+    newest = [path for path in _by_age(RUNS_FOLDER) if path.resolve() not in excluded][-count:]
+    if len(newest) < count:
         held = "no run" if count == 1 else f"fewer than {count + len(beside)} runs"
         raise ScenarioError(
             f"{RUNS_FOLDER} contains {held}; give the directory of a run, or create one with: "
             "tclearn run quickstart"
         )
     runs = "run" if count == 1 else "runs"
-    say(f"using the newest {runs}: {command_line(map(str, found))}")
-    return found
+    say(f"using the newest {runs}: {command_line(map(str, newest))}")
+    return newest
 
 
 def newer_run_note(run: Path) -> list[str]:
@@ -48,9 +48,9 @@ def newer_run_note(run: Path) -> list[str]:
     place = run.absolute()
     stem = re.sub(r"-\d+$", "", place.name)
     alike = re.compile(rf"{re.escape(stem)}(-\d+)?")
-    found = [path for path in _by_age(place.parent) if alike.fullmatch(path.name)]
-    if place in found[:-1]:
-        newest = shell_word(os.path.relpath(found[-1]))
+    namesakes = [path for path in _by_age(place.parent) if alike.fullmatch(path.name)]
+    if place in namesakes[:-1]:
+        newest = shell_word(os.path.relpath(namesakes[-1]))
         return [f"this was an older run; the newest of its name is {newest}"]
     return []
 

@@ -53,7 +53,6 @@ class Submission:
     commitment: bytes
     """The commitment to the update."""
     proof: bytes
-    """The norm proof."""
     context: Context
     """The context as the verifier knows it."""
 
@@ -73,10 +72,10 @@ class Attempt:
 def demo(length: int, bound: int) -> Output:
     """Prove and verify once, then try five forgeries; status 0 if all verdicts are right."""
     params = parameters(max(length, LENGTH_MIN), bound)
-    setup_us = _timed(lambda: public_matrices(params))[1]
+    setup_us = _time_call(lambda: public_matrices(params))[1]
     values = _values(params)
-    opening, commit_us = _timed(lambda: commit(params, values, secrets.token_bytes(32)))
-    proof, prove_us = _timed(lambda: prove(opening, _CONTEXT, secrets.token_bytes(32)))
+    opening, commit_us = _time_call(lambda: commit(params, values, secrets.token_bytes(32)))
+    proof, prove_us = _time_call(lambda: prove(opening, _CONTEXT, secrets.token_bytes(32)))
     honest = Submission(opening.commitment, proof, _CONTEXT)
     accepted = _judge(params, "honest", honest)
     cheats = [_judge(params, name, sent) for name, sent in _cheats(params, honest).items()]
@@ -166,19 +165,19 @@ def _judge(params: Params, name: str, sent: Submission) -> Attempt:
             return str(error)
         return None
 
-    found, time_us = _timed(reason)
-    return Attempt(name, found, time_us)
+    rejection, time_us = _time_call(reason)
+    return Attempt(name, rejection, time_us)
 
 
 def _values(params: Params) -> Ints:
     """A random vector just within the bound."""
-    chance = np.random.default_rng()
-    values = chance.normal(size=params.length)
+    rng = np.random.default_rng()
+    values = rng.normal(size=params.length)
     values *= params.layers[0].bound / np.linalg.norm(values) * (1 - 1e-12)
     return np.trunc(values).astype(np.int64)
 
 
-def _timed(work: Callable[[], Result]) -> tuple[Result, int]:
+def _time_call(work: Callable[[], Result]) -> tuple[Result, int]:
     start = time.perf_counter_ns()
     result = work()
     return result, (time.perf_counter_ns() - start) // 1000

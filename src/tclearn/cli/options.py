@@ -30,11 +30,11 @@ def _files(incomplete: str) -> list[str]:
     folder, _, start = incomplete.rpartition("/")
     place = Path(folder or ("/" if incomplete.startswith("/") else "."))
     with suppress(OSError):
-        found = [path for path in place.iterdir() if path.name.startswith(start)]
+        matches = [path for path in place.iterdir() if path.name.startswith(start)]
         before = incomplete[: len(incomplete) - len(start)]
         return sorted(
             f"{before}{path.name}{'/' if path.is_dir() else ''}"
-            for path in found
+            for path in matches
             if path.suffix in (".yaml", ".yml") or (path.is_dir() and path.name[0] != ".")
         )
     return []

@@ -29,7 +29,7 @@ class _Console(Console):
     """A console that reports write errors on stdout and ignores those on stderr."""
 
     def print(self, *objects: Any, **options: Any) -> None:
-        with suppress(OSError) if self.stderr else _stdout_flushed():
+        with suppress(OSError) if self.stderr else _flush_stdout_after():
             super().print(*objects, **options)
 
     def on_broken_pipe(self) -> None:
@@ -53,11 +53,11 @@ def show(output: Output, *, as_json: bool = False) -> int:
     if not as_json:
         terminal = console()
         for part in output.parts:
-            with _stdout_flushed():
+            with _flush_stdout_after():
                 write(terminal, part)
     elif output.data is not None:
         data = output.data() if callable(output.data) else output.data
-        with _stdout_flushed():
+        with _flush_stdout_after():
             sys.stdout.write(json.dumps(data, indent=2) + "\n")
     for note in output.notes:
         say(note)
@@ -65,7 +65,7 @@ def show(output: Output, *, as_json: bool = False) -> int:
 
 
 @contextmanager
-def _stdout_flushed() -> Iterator[None]:
+def _flush_stdout_after() -> Iterator[None]:
     try:
         yield
         sys.stdout.flush()
@@ -79,12 +79,12 @@ def _stdout_flushed() -> Iterator[None]:
 def stdout_reserved() -> Iterator[None]:
     """Keep stdout free for JSON: send all output to stderr, including that of C libraries."""
     sys.stdout.flush()
-    kept = os.dup(1)
+    saved_stdout = os.dup(1)
     os.dup2(2, 1)
     try:
         with redirect_stdout(sys.stderr):
             yield
     finally:
         sys.stdout.flush()
-        os.dup2(kept, 1)
-        os.close(kept)
+        os.dup2(saved_stdout, 1)
+        os.close(saved_stdout)

@@ -9,7 +9,7 @@ from tclearn.crypto.keys.identity import natural
 from tclearn.formatting.humanize import first_of
 from tclearn.osutil.signals import say
 
-PATIENCE_S = 2.0
+_TIME_LIMIT_S = 2.0
 """The longest wait for the answer; after it, the run starts without one."""
 _NAMES_MAX = 6
 
@@ -21,14 +21,16 @@ def warn_of_disjoint_quorums(scenario: Scenario) -> None:
     """
     if scenario.expect.agreement in ("violated", "any"):
         return
-    until = time.monotonic() + PATIENCE_S
+    until = time.monotonic() + _TIME_LIMIT_S
     fbas = Fbas(declared_quorum_sets(scenario.protocol, scenario.founders))
     try:
-        found = disjoint_quorums(fbas, lambda: time.monotonic() > until)
+        quorums = disjoint_quorums(fbas, lambda: time.monotonic() > until)
     except UndecidedError:
         return
-    if found is not None:
-        first, second = (f"{{{first_of(sorted(side, key=natural), _NAMES_MAX)}}}" for side in found)
+    if quorums is not None:
+        first, second = (
+            f"{{{first_of(sorted(side, key=natural), _NAMES_MAX)}}}" for side in quorums
+        )
         say(
             f"warning: {first} and {second} are disjoint quorums: they can decide differently "
             "even if all hospitals are honest\nsee tclearn quorums, or expect: "

@@ -11,22 +11,22 @@ def markdown(part: Part) -> str:
     """Render one part as a block. A table of one column becomes a list."""
     match part:
         case Table([_], rows):
-            return "\n".join(f"- {_escaped(row[0])}" for row in rows)
+            return "\n".join(f"- {_escape(row[0])}" for row in rows)
         case Table(columns, rows):
             return "\n".join(map(_row, (columns, ["---"] * len(columns), *rows)))
         case Facts(facts):
-            return "\n".join(f"- {_escaped(name)}: {_escaped(value)}" for name, value in facts)
+            return "\n".join(f"- {_escape(name)}: {_escape(value)}" for name, value in facts)
         case Verbatim(text):
             return "\n".join(f"    {line}" for line in text.splitlines())
         case Span(command, code=True):
             return f"```console\n$ {printable(command)}\n```"
         case _:
-            return _escaped(part)
+            return _escape(part)
 
 
 def _row(cells: Iterable[Text]) -> str:
-    return f"| {' | '.join(map(_escaped, cells))} |"
+    return f"| {' | '.join(map(_escape, cells))} |"
 
 
-def _escaped(text: Text) -> str:
+def _escape(text: Text) -> str:
     return re.sub(r"([\\`*_\[\]<>|#])", r"\\\1", printable(unstyled(text)))

@@ -34,14 +34,14 @@ def tag(name: str, /, *parts: str | None, **attributes: str | bool | None) -> Ma
         attributes: Names with ``_`` for ``-`` (``class_``, ``aria_label``); False and None are
             omitted, and True has no value.
     """
-    said = "".join(
+    attribute_text = "".join(
         f" {_name(key)}" if value is True else f' {_name(key)}="{escape(str(value))}"'
         for key, value in attributes.items()
         if value is not None and value is not False
     )
     if name in _VOID:
-        return Markup(f"<{name}{said}>")
-    return Markup(f"<{name}{said}>{join(*parts)}</{name}>")
+        return Markup(f"<{name}{attribute_text}>")
+    return Markup(f"<{name}{attribute_text}>{join(*parts)}</{name}>")
 
 
 def join(*parts: str | None) -> Markup:

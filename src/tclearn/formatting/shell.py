@@ -12,7 +12,7 @@ def shell_word(word: str) -> str:
     """
     if word.isprintable():
         return shlex.quote(word)
-    return f"$'{''.join(map(_escaped, word))}'"
+    return f"$'{''.join(map(_escape, word))}'"
 
 
 def command_line(words: Iterable[str]) -> str:
@@ -20,7 +20,7 @@ def command_line(words: Iterable[str]) -> str:
     return " ".join(map(shell_word, words))
 
 
-def _escaped(character: str) -> str:
+def _escape(character: str) -> str:
     if character in "\\'":
         return f"\\{character}"
     if character.isprintable():

@@ -41,7 +41,7 @@ def write(console: Console, part: Part) -> None:
         case Verbatim(text):
             console.file.write(text)
         case str() | Span() | tuple():
-            line = _styled(part)
+            line = _apply_styles(part)
             # Commands and long paths stay on one line, so that they can be copied.
             is_code = "tclearn " in line.plain or any(span.code for span in spans(part))
             is_prose = not is_code and _longest_word(line) < console.width
@@ -65,17 +65,20 @@ def _table(table: Table, width: int) -> rich.table.Table:
         for index, heading in enumerate(table.columns)
     ]
     gaps = GAP * (len(columns) - 1)
-    widths = _widths([list(map(_styled, cells)) for cells in columns], width - gaps)
+    widths = _widths([list(map(_apply_styles, cells)) for cells in columns], width - gaps)
     drawn = rich.table.Table(
         box=None, padding=(0, GAP, 0, 0), pad_edge=False, width=sum(widths) + gaps
     )
     for cells, size in zip(columns, widths, strict=True):
         numbers = any(span.number for cell in cells for span in spans(cell))
         drawn.add_column(
-            _styled(cells[0]), justify="right" if numbers else "left", width=size, overflow="fold"
+            _apply_styles(cells[0]),
+            justify="right" if numbers else "left",
+            width=size,
+            overflow="fold",
         )
     for row in table.rows:
-        drawn.add_row(*map(_styled, row))
+        drawn.add_row(*map(_apply_styles, row))
     return drawn
 
 
@@ -95,7 +98,7 @@ def _widths(columns: Sequence[Sequence[rich.text.Text]], room: int) -> list[int]
     return widths
 
 
-def _styled(text: Text) -> rich.text.Text:
+def _apply_styles(text: Text) -> rich.text.Text:
     line = rich.text.Text()
     for span in spans(text):
         faint = span.role == "neutral"

@@ -17,7 +17,6 @@ from tclearn.config.permission import allow_code, code_is_allowed
 from .gc_tuning import collect_rarely
 
 WORKERS_MAX: Final = 1024
-"""The most worker processes."""
 POLL_S: Final = 0.2
 """How long a parent waits for results before it checks whether to stop."""
 

@@ -49,7 +49,6 @@ class SlotPart:
     """One slot, for the page."""
 
     slot: int
-    """The slot."""
     start_us: int
     """The time of its first event."""
     end_us: int
@@ -137,7 +136,7 @@ def gather(
     number = {name: index for index, name in enumerate(instances)}
     kinds: dict[str, int] = {}
     slots: defaultdict[int, _Slot] = defaultdict(_Slot)
-    wanted = _Wanted(asked, special)
+    wanted = _SlotFilter(asked, special)
     loose: list[tuple[int, int, str, str]] = []
     try:
         for event in events:
@@ -153,7 +152,7 @@ def gather(
     chosen: dict[int, SlotPart] = {}
     left, refused = size_max, []
     for slot in wanted.in_order():
-        part = _laid_out(slot, slots[slot], loose)
+        part = _lay_out(slot, slots[slot], loose)
         if len(part.messages) > left:
             refused += [slot] if slot in asked else []
             continue
@@ -171,7 +170,7 @@ def gather(
     )
 
 
-class _Wanted:
+class _SlotFilter:
     """Selects the slots to collect while the trace is still being read."""
 
     def __init__(self, asked: Sequence[int], special: Mapping[int, str]) -> None:
@@ -212,7 +211,7 @@ def _take(
     number: Mapping[str, int],
     kinds: dict[str, int],
     slots: defaultdict[int, _Slot],
-    wanted: _Wanted,
+    wanted: _SlotFilter,
     loose: list[tuple[int, int, str, str]],
 ) -> None:
     """Add one trace line to its slot."""
@@ -227,17 +226,20 @@ def _take(
     slot = event["height"] if what == "append" else event.get("slot")
     if type(slot) is not int or slot not in wanted:
         return
-    kept = slots[slot]
+    collected = slots[slot]
     if what == _SENT:
         kind = kinds.setdefault(str(event["kind"]), len(kinds))
         author = number.get(event["by"], who)
-        kept.sent.append((time_us, who, kind, author, _whole(event, "bytes")))
+        collected.sent.append((time_us, who, kind, author, _whole(event, "bytes")))
     elif what == _ARRIVED:
         kind = kinds.setdefault(str(event["kind"]), len(kinds))
         sender = number[event["from"]]
-        kept.arrived.append((time_us, who, sender, kind, number.get(event["by"], sender)))
-    elif len(kept.events) < EVENTS_MAX and (said := _event(what, event)) is not None:
-        kept.events.append((time_us, who, *said))
+        collected.arrived.append((time_us, who, sender, kind, number.get(event["by"], sender)))
+    elif (
+        len(collected.events) < EVENTS_MAX
+        and (player_event := _convert_event(what, event)) is not None
+    ):
+        collected.events.append((time_us, who, *player_event))
 
 
 def _whole(event: Mapping[str, Any], key: str) -> int:
@@ -252,7 +254,7 @@ def _whole(event: Mapping[str, Any], key: str) -> int:
     return value
 
 
-def _event(what: str, event: Mapping[str, Any]) -> tuple[str, str] | None:
+def _convert_event(what: str, event: Mapping[str, Any]) -> tuple[str, str] | None:
     """The player's event and detail for a trace line; None if the player ignores it."""
     if what == "verdict":
         return ("accepts" if event["accept"] else "refuses", str(event["reason"])[:DETAIL_MAX])
@@ -281,14 +283,14 @@ def _detail(what: str, event: Mapping[str, Any]) -> str:
     return text[:DETAIL_MAX]
 
 
-def _laid_out(slot: int, kept: _Slot, loose: Sequence[tuple[int, int, str, str]]) -> SlotPart:
-    times = [each[0] for each in kept.sent]
-    times += [each[0] for each in kept.arrived]
-    times += [each[0] for each in kept.events]
+def _lay_out(slot: int, collected: _Slot, loose: Sequence[tuple[int, int, str, str]]) -> SlotPart:
+    times = [each[0] for each in collected.sent]
+    times += [each[0] for each in collected.arrived]
+    times += [each[0] for each in collected.events]
     start, end = min(times), max(times)
     stream = bytearray()
     before = start
-    for each in _paired(kept):
+    for each in _pair_arrivals(collected):
         numbers = (each.time_us - before, each.sender, each.kind, each.author, each.size_bytes)
         for number in (*numbers, len(each.flights)):
             _put(stream, number)
@@ -296,21 +298,21 @@ def _laid_out(slot: int, kept: _Slot, loose: Sequence[tuple[int, int, str, str]]
             _put(stream, receiver)
             _put(stream, flight_us)
         before = each.time_us
-    events = [*kept.events, *(event for event in loose if start <= event[0] <= end)]
+    events = [*collected.events, *(event for event in loose if start <= event[0] <= end)]
     events.sort(key=lambda event: event[0])  # stable sort: simultaneous events keep their order
     return SlotPart(
         slot,
         start,
         end,
-        len(kept.arrived),
+        len(collected.arrived),
         b64encode(stream).decode("ascii"),
         tuple((time_us - start, who, what, text) for time_us, who, what, text in events),
-        _down(loose, start),
+        _find_downtime(loose, start),
     )
 
 
 @dataclass(slots=True)
-class _Sending:
+class _SentMessage:
     """One sent message with its arrivals."""
 
     time_us: int
@@ -322,16 +324,16 @@ class _Sending:
     """Receivers and flight times."""
 
 
-def _paired(kept: _Slot) -> list[_Sending]:
+def _pair_arrivals(collected: _Slot) -> list[_SentMessage]:
     """Sends in order of time, each with its arrivals."""
-    sendings = [_Sending(*each) for each in sorted(kept.sent)]
-    of_kind: defaultdict[tuple[int, int, int], list[_Sending]] = defaultdict(list)
+    sendings = [_SentMessage(*each) for each in sorted(collected.sent)]
+    of_kind: defaultdict[tuple[int, int, int], list[_SentMessage]] = defaultdict(list)
     for each in sendings:
         of_kind[each.sender, each.kind, each.author].append(each)
     seen: defaultdict[tuple[int, int, int, int], int] = defaultdict(int)
     orphans = []
     flights = []
-    for time_us, receiver, sender, kind, author in sorted(kept.arrived):
+    for time_us, receiver, sender, kind, author in sorted(collected.arrived):
         earlier = [each for each in of_kind[sender, kind, author] if each.time_us <= time_us]
         if not earlier:
             orphans.append((time_us, receiver, sender, kind, author))
@@ -346,12 +348,12 @@ def _paired(kept: _Slot) -> list[_Sending]:
     for time_us, receiver, sender, kind, author in orphans:
         flight_us = max(0, min(usual, time_us - start))
         sendings.append(
-            _Sending(time_us - flight_us, sender, kind, author, 0, [(receiver, flight_us)])
+            _SentMessage(time_us - flight_us, sender, kind, author, 0, [(receiver, flight_us)])
         )
     return sorted(sendings, key=lambda each: each.time_us)
 
 
-def _down(loose: Sequence[tuple[int, int, str, str]], start_us: int) -> tuple[int, ...]:
+def _find_downtime(loose: Sequence[tuple[int, int, str, str]], start_us: int) -> tuple[int, ...]:
     down: set[int] = set()
     for time_us, who, what, _ in loose:
         if time_us < start_us and what == "crash":

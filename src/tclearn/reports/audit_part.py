@@ -26,7 +26,7 @@ def audit_section(run: Path, report: AuditReport) -> PageSection:
 
 def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
     head, *rows = coverage(report)
-    charges = tuple((said, Span(check, code=True)) for said, check in convicted(report, place))
+    charges = tuple((charge, Span(check, code=True)) for charge, check in convicted(report, place))
     if charges:
         yield Table(
             ("hospital and rule", "evidence"), charges, key="convicted", title="Proven faulty"

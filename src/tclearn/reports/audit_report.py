@@ -149,12 +149,12 @@ def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
     for each in charges(report.findings, report.recorded):
         heights = " to ".join(map(str, each.heights))
         where = f"height {heights}" if len(each.heights) < 2 else f"heights {heights}"
-        said = f"{each.node}: {each.code}, {where}"
+        charge = f"{each.node}: {each.code}, {where}"
         if each.proof in (EvidenceSource.RECORD, EvidenceSource.WORD):
-            said = f"{each.node}: {each.code}, as the chain records at {where}"
+            charge = f"{each.node}: {each.code}, as the chain records at {where}"
         if each.proof is EvidenceSource.WORD:
-            said += "; the evidence file is missing or damaged"
-        yield said, place.check(each)
+            charge += "; the evidence file is missing or damaged"
+        yield charge, place.check(each)
 
 
 def found(report: AuditReport, place: Place) -> Iterator[str]:

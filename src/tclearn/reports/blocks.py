@@ -29,7 +29,7 @@ _ROLES: Final[dict[RecordType, Role]] = {
 
 @dataclass(frozen=True, slots=True)
 class StoredBlock:
-    """One block."""
+    """A block as read from a replica."""
 
     block: Block
     core_hash: Digest

@@ -41,7 +41,6 @@ class Line:
     name: str
     """Its legend entry; empty for none."""
     x: tuple[float, ...]
-    """The positions."""
     y: tuple[float | None, ...]
     """The values; None is a gap."""
     role: Role
@@ -49,7 +48,6 @@ class Line:
     look: Look = "line+points"
     """Its style."""
     symbol: Symbol = "circle"
-    """The symbol of its points."""
     low: tuple[float | None, ...] = ()
     """Lower ends of the intervals, one for each place; empty if there are none."""
     high: tuple[float | None, ...] = ()
@@ -76,15 +74,11 @@ class LineChart:
     key: str
     """A stable id, used for its file and its anchor in the page."""
     title: str
-    """A short title."""
     about: str
     """A caption of one or two sentences."""
     x: ChartAxis
-    """The horizontal axis."""
     y: ChartAxis
-    """The vertical axis."""
     lines: tuple[Line, ...]
-    """The data series."""
     bands: tuple[Band, ...] = ()
     """The intervals shaded behind the lines."""
 
@@ -114,7 +108,6 @@ class BarChart:
     key: str
     """A stable id, used for its file and its anchor in the page."""
     title: str
-    """A short title."""
     about: str
     """The caption."""
     x: ChartAxis
@@ -122,7 +115,6 @@ class BarChart:
     y: ChartAxis
     """The axis of the lengths."""
     categories: tuple[Place, ...]
-    """The names of the categories."""
     bars: tuple[Bars, ...]
     """The data series, each with one bar for each category."""
     stacked: bool = False
@@ -138,7 +130,6 @@ class HeatMap:
     key: str
     """A stable id, used for its file and its anchor in the page."""
     title: str
-    """A short title."""
     about: str
     """The caption."""
     x: ChartAxis
@@ -146,9 +137,7 @@ class HeatMap:
     y: ChartAxis
     """The axis of the rows, the first one on top."""
     columns: tuple[str, ...]
-    """Names of the columns."""
     rows: tuple[str, ...]
-    """Names of the rows."""
     values: tuple[tuple[float | None, ...], ...]
     """By row and column; None is a gap."""
     unit: ChartAxis
@@ -174,7 +163,6 @@ class GraphNode:
     role: Role
     """Its colour."""
     symbol: Symbol
-    """Its symbol."""
     note: str = ""
     """Its tooltip."""
 
@@ -186,14 +174,11 @@ class Graph:
     key: str
     """A stable id, used for its file and its anchor in the page."""
     title: str
-    """A short title."""
     about: str
     """The caption."""
     points: tuple[GraphNode, ...]
-    """The nodes."""
     edges: tuple[tuple[int, int], ...]
     """Pairs of node indices: source and target."""
 
 
 Chart: TypeAlias = LineChart | BarChart | HeatMap | Graph
-"""Any kind of chart."""

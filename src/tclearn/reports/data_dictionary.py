@@ -94,13 +94,13 @@ def check_of(
         DataError: The data cannot be read.
         ScenarioError: The scenario is invalid, or there is no such column.
     """
-    known = {role: name for role, name in roles.items() if name is not None}
+    named_roles = {role: name for role, name in roles.items() if name is not None}
     if not isinstance(data, str | Path):
         from tclearn.simulation.runs.dataframe_input import check_of_frame
 
-        return check_of_frame(data, known)
+        return check_of_frame(data, named_roles)
     name = str(data)
-    settings = [f"data.{role}={json.dumps(column)}" for role, column in known.items()]
+    settings = [f"data.{role}={json.dumps(column)}" for role, column in named_roles.items()]
     return (
         check_of_file(name, settings)
         if is_data_file(name)
@@ -163,8 +163,8 @@ def figures(dataset: Dataset) -> dict[str, Any]:
 
 def about(dataset: Dataset) -> str:
     """Describe a data set in one sentence."""
-    known = dataset.patients is not None
-    whose = "" if known else "; no patient ids, so each row counts as a patient"
+    has_patients = dataset.patients is not None
+    whose = "" if has_patients else "; no patient ids, so each row counts as a patient"
     repeats = repeat_count(dataset)
     again = f", {repeats} of them duplicates (kept in the same set)" if repeats else ""
     columns = f"{len(dataset.feature_names)} features"
@@ -186,7 +186,7 @@ def rows_by_site(dataset: Dataset) -> Mapping[str, Any]:
     return sites | {ALL_ROWS: everything}
 
 
-def counts(dataset: Dataset, what: str, found: Mapping[str, SetSummary]) -> Grid:
+def counts(dataset: Dataset, what: str, summaries: Mapping[str, SetSummary]) -> Grid:
     """Return rows, patients, classes and missing values of sets of rows."""
     counted = ("rows",) if dataset.patients is None else ("rows", "patients")
     rows = [
@@ -194,22 +194,24 @@ def counts(dataset: Dataset, what: str, found: Mapping[str, SetSummary]) -> Grid
             key,
             *map(str, (*(each.rows, each.patients)[: len(counted)], *each.classes, each.missing)),
         )
-        for key, each in found.items()
+        for key, each in summaries.items()
     ]
     return Grid((what, *counted, *dataset.class_names, "missing"), rows)
 
 
 def remarks_of(check: DataCheck) -> tuple[str, ...]:
     """Return the remarks on skipped parts and suspicious values."""
-    odd = (f"{entry.name}: {said}" for entry in check.dictionary.entries for said in entry.remarks)
+    odd = (
+        f"{entry.name}: {remark}" for entry in check.dictionary.entries for remark in entry.remarks
+    )
     return (*check.dictionary.remarks, *odd)
 
 
 def _grids(check: DataCheck) -> Iterator[Grid]:
     """Yield the tables: the sites, the columns, the columns by site."""
     dataset = check.dataset
-    found = {site: summary(dataset, rows) for site, rows in rows_by_site(dataset).items()}
-    grid = counts(dataset, "site", found)
+    summaries = {site: summary(dataset, rows) for site, rows in rows_by_site(dataset).items()}
+    grid = counts(dataset, "site", summaries)
     if any(site != hospital for site, hospital in check.hospitals.items()):
         rows = [(site, check.hospitals.get(site, ""), *rest) for site, *rest in grid.rows]
         grid = Grid((grid.head[0], "hospital", *grid.head[1:]), rows)
@@ -241,8 +243,8 @@ def _values(entry: ColumnSummary) -> str:
 
 def _middle(values: ValueSummary) -> str:
     """Describe the typical value at a site, and the number of missing ones."""
-    found = next(iter(values.names), "-") if values.median is None else f"{values.median:g}"
-    return f"{found} ({values.gaps} missing)" if values.gaps else found
+    middle = next(iter(values.names), "-") if values.median is None else f"{values.median:g}"
+    return f"{middle} ({values.gaps} missing)" if values.gaps else middle
 
 
 def _gaps(entry: ColumnSummary) -> str:

@@ -36,7 +36,7 @@ def render(page: Page) -> str:
     Raises:
         ReportError: Vl-convert is not installed.
     """
-    more, played = _played(page)
+    more, played = _collect_scripts(page)
     scripts = [_file(each) for each in (SCRIPT, *more)]
     head = (
         tag("meta", charset="utf-8"),
@@ -82,7 +82,7 @@ def _colours() -> str:
     return f":root{{{light}}}@media {ground}{{:root{{{dark}}}{charts}}}"
 
 
-def _played(page: Page) -> tuple[tuple[str, ...], Mapping[str, Any]]:
+def _collect_scripts(page: Page) -> tuple[tuple[str, ...], Mapping[str, Any]]:
     """The page's additional scripts, and their data by element id."""
     for part in (part for section in page.sections for part in section.parts):
         if isinstance(part, AnimationPart):

@@ -45,7 +45,6 @@ class Choice:
 
 
 Part: TypeAlias = Chart | Table | Absent | Choice | AnimationPart | TrustPart
-"""Any part of a section."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,11 +54,9 @@ class PageSection:
     key: str
     """Its anchor in the page."""
     title: str
-    """Its heading."""
     words: str
     """Its subject."""
     parts: tuple[Part, ...]
-    """Its content."""
     command: str = ""
     """The command that repeats or extends its results."""
 
@@ -77,7 +74,6 @@ class Page:
     description: str
     """The author's description."""
     verdict: Verdict
-    """The result."""
     facts: tuple[tuple[str, str], ...]
     """The key facts, as names and values."""
     sections: tuple[PageSection, ...]
@@ -88,14 +84,14 @@ class Page:
 
 def charts_of(page: Page) -> tuple[Chart, ...]:
     """Every chart of a page, in order."""
-    found: list[Chart] = []
+    charts: list[Chart] = []
     for section in page.sections:
         for part in section.parts:
             match part:
                 case Choice():
-                    found += [chart for _, chart in part.charts]
+                    charts += [chart for _, chart in part.charts]
                 case Table() | Absent() | AnimationPart() | TrustPart():
                     pass
                 case _:
-                    found.append(part)
-    return tuple(found)
+                    charts.append(part)
+    return tuple(charts)

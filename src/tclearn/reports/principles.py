@@ -25,8 +25,8 @@ class Check:
     """The requirement."""
     met: bool
     """Whether it is met; False if it was not measured."""
-    found: str
-    """The metric, in words."""
+    metric: str
+    """What was measured, in words."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,13 +36,11 @@ class Principle:
     number: str
     """I to VII."""
     name: str
-    """Its name."""
     needs_cryptography: bool
     """Whether Macq 2021 says that it needs cryptography."""
     mechanism: str
     """The mechanism of this program that supports it."""
     checks: tuple[Check, ...]
-    """Its checks."""
     shown_by: str
     """The command that shows it, with RUN for the directory of the run."""
 
@@ -124,7 +122,7 @@ def _oversight(measured: Measured) -> tuple[Check, ...]:
     return (
         Check(
             "every accepted model passed a vote",
-            accepted > 0 and _held(measured, "validity"),
+            accepted > 0 and _has_held(measured, "validity"),
             f"{accepted} models accepted, {refused} verdicts against candidates",
         ),
         Check("people's opinions are recorded", opinions > 0, f"{opinions} opinions and reviews"),
@@ -258,11 +256,11 @@ def _evenness(recorded: LedgerCounts | None, tolerated_loss_ppm: int) -> Check:
         return Check(asks, False, "not measured: no model was accepted with scores on L")
     worst = min(scores, key=lambda node: (scores[node], node))
     mean = sum(scores.values()) / len(scores)
-    found = (
+    metric = (
         f"worst on its own L: {worst} with {percent(scores[worst])}, mean {percent(mean)}, "
         f"tolerated {percent(tolerated_loss_ppm)} less"
     )
-    return Check(asks, scores[worst] >= mean - tolerated_loss_ppm, found)
+    return Check(asks, scores[worst] >= mean - tolerated_loss_ppm, metric)
 
 
 def _wellbeing(measured: Measured) -> tuple[Check, ...]:
@@ -293,13 +291,13 @@ def _accountability(measured: Measured) -> tuple[Check, ...]:
         ),
         Check(
             "evidence convicts only Byzantine hospitals",
-            _held(measured, "accountability"),
+            _has_held(measured, "accountability"),
             measured.invariants.get("accountability", "not measured"),
         ),
     )
 
 
-def _held(measured: Measured, invariant: str) -> bool:
+def _has_held(measured: Measured, invariant: str) -> bool:
     return measured.invariants.get(invariant) == "held"
 
 

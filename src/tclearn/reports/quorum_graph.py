@@ -54,7 +54,7 @@ def picture(report: QuorumAnalysis) -> str:
         words,
         (_graph(report), Table(("",), answers, key="answers", title="Answers")),
     )
-    played = _played(report)
+    played = _build_player(report)
     return render(
         Page(
             "tclearn · quorums",
@@ -69,7 +69,7 @@ def picture(report: QuorumAnalysis) -> str:
     )
 
 
-def _played(report: QuorumAnalysis) -> PageSection | None:
+def _build_player(report: QuorumAnalysis) -> PageSection | None:
     """The interactive view of faults in the core; None if the core is empty or too large."""
     core = {each.node: each.attributes for each in report.graph.members if each.node in report.core}
     if not 1 <= len(core) <= NODES_MAX:
@@ -82,9 +82,9 @@ def _played(report: QuorumAnalysis) -> PageSection | None:
         tuple((words, role) for words, role, _ in _KINDS[:3]),
         {node: _kind(report, node) for node in core},
         {
-            key: {node: known[key] for node, known in core.items() if key in known}
+            key: {node: attributes[key] for node, attributes in core.items() if key in attributes}
             for key in (ORGANISATION, "country", "isp")
-            if any(key in known for known in core.values())
+            if any(key in attributes for attributes in core.values())
         },
     )
     words = (
@@ -110,8 +110,8 @@ def _verdict(report: QuorumAnalysis) -> Verdict:
             )
 
 
-def _size(found: Minimum) -> str:
-    return "undecided" if found.members is None else str(len(found.members))
+def _size(minimum: Minimum) -> str:
+    return "undecided" if minimum.members is None else str(len(minimum.members))
 
 
 def _graph(report: QuorumAnalysis) -> Graph:
@@ -159,5 +159,5 @@ def _edges(report: QuorumAnalysis, number: dict[NodeId, int]) -> Iterator[tuple[
 
 def _note(member: TrustNode) -> str:
     shown = [str(member.node)] if member.node != member.name else []
-    known = (key for key in (ORGANISATION, "country", "isp") if key in member.attributes)
-    return "\n".join([*shown, *(f"{key}: {member.attributes[key]}" for key in known)])
+    present_keys = (key for key in (ORGANISATION, "country", "isp") if key in member.attributes)
+    return "\n".join([*shown, *(f"{key}: {member.attributes[key]}" for key in present_keys)])

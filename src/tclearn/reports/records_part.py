@@ -14,12 +14,12 @@ from .palette import series
 
 def records_section(run: RunResult) -> Iterator[PageSection]:
     """Yield the section of a run that has measured its years."""
-    found = run.facts.records
-    if found is None or not found.years:
+    records = run.facts.records
+    if records is None or not records.years:
         return
-    years = tuple(each.year for each in found.years)
-    ours = tuple(each.coalition / PPM for each in found.years)
-    theirs = tuple(each.first_data / PPM for each in found.years)
+    years = tuple(each.year for each in records.years)
+    ours = tuple(each.coalition / PPM for each in records.years)
+    theirs = tuple(each.first_data / PPM for each in records.years)
     chart = LineChart(
         key="arrivals",
         title="Score on T over the years",
@@ -34,4 +34,4 @@ def records_section(run: RunResult) -> Iterator[PageSection]:
     )
     words = "A hospital commits to each new block of records before it trains on it. To list them:"
     command = command_line(["tclearn", "ledger", "data-at", str(run.path), f"year {years[-1]}"])
-    yield PageSection("records", "Arriving records", words, (chart, years_table(found)), command)
+    yield PageSection("records", "Arriving records", words, (chart, years_table(records)), command)

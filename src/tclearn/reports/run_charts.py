@@ -164,7 +164,7 @@ def _scores(
         [sorted({refused[at, each] for at in group if (at, each) in refused}) for group in slots]
         for each in hospitals
     ]
-    known = [each for row in values for each in row if each is not None]
+    present = [each for row in values for each in row if each is not None]
     whose = "the common validation set" if on == "global" else "its own local validation set"
     lowest = f" A cell is the lowest score of {len(slots[0])} rounds." if len(slots[0]) > 1 else ""
     return HeatMap(
@@ -177,7 +177,7 @@ def _scores(
         tuple(str(group[0]) for group in slots),
         tuple(hospitals),
         tuple(map(tuple, values)),
-        ChartAxis("score", min(0.5, *known) if known else 0.0, 1.0, percent=True),
+        ChartAxis("score", min(0.5, *present) if present else 0.0, 1.0, percent=True),
         tuple(tuple("✕" if each else "" for each in row) for row in reasons),
         tuple(
             tuple(
@@ -269,7 +269,7 @@ def traffic_charts(run: RunResult) -> Iterator[Part]:
         ReportError: A table is missing or damaged.
     """
     yield _latency(run)
-    yield _between(run)
+    yield _chart_bytes_between(run)
     stages = run.stages
     yield from _stages(stages, "computing", "busy_us")
     yield from _stages(stages, "sending", "size_bytes")
@@ -313,7 +313,7 @@ def _latency(run: RunResult) -> LineChart:
     )
 
 
-def _between(run: RunResult) -> HeatMap:
+def _chart_bytes_between(run: RunResult) -> HeatMap:
     table = run.messages
     names = _in_order(run, {*table["sender"], *table["receiver"]})
     sent = {(row.sender, row.receiver): row for row in _rows(table)}

@@ -60,7 +60,7 @@ def run_page(
     progress("reading the trace")
     played = _animation(run, replica, asked)
     progress("auditing the ledgers")
-    measured, security = _measured(run)
+    measured, security = _measure_security(run)
     audit = None if measured is None else measured.audit
     charged = [] if audit is None else charges(audit.findings, audit.recorded)
     return Page(
@@ -68,7 +68,7 @@ def run_page(
         scenario.name,
         story(run, charged),
         " ".join(filter(None, (scenario.description, secrecy_limit(scenario)))),
-        _verdict(_stated(run), audit),
+        _verdict(_read_verdict(run), audit),
         tuple(_run_facts(run, charged)),
         (
             _setup(run),
@@ -81,7 +81,11 @@ def run_page(
                 "Time and traffic",
                 "Time is simulated from a cost profile. Messages have their real sizes; the "
                 "overhead of transport encryption is computed from its format.",
-                tuple(_or_absent("Latency, messages and costs", lambda: traffic_charts(run))),
+                tuple(
+                    _build_available_parts(
+                        "Latency, messages and costs", lambda: traffic_charts(run)
+                    )
+                ),
             ),
             PageSection(
                 "trust",
@@ -132,13 +136,13 @@ def _outcome(run: RunResult) -> Iterator[PageSection]:
         "learning",
         "Learning",
         "Each round has one candidate model. All hospitals know the validation set G.",
-        tuple(_or_absent("Score and loss per round", lambda: learning_charts(run))),
+        tuple(_build_available_parts("Score and loss per round", lambda: learning_charts(run))),
     )
     yield PageSection(
         "judgement",
         "Judgement",
         "Each hospital validates each candidate on G and on local patients (L), then votes.",
-        tuple(_or_absent("Scores and votes", lambda: judgement_charts(run))),
+        tuple(_build_available_parts("Scores and votes", lambda: judgement_charts(run))),
     )
     yield PageSection(
         "invariants",
@@ -163,7 +167,7 @@ def _ledger(run: RunResult, replica: ReplicaBlocks | None) -> PageSection:
     )
 
 
-def _or_absent(what: str, make: Callable[[], Iterator[Part]]) -> list[Part]:
+def _build_available_parts(what: str, make: Callable[[], Iterator[Part]]) -> list[Part]:
     """The parts that can be built, up to the first missing table."""
     parts: list[Part] = []
     try:
@@ -174,7 +178,7 @@ def _or_absent(what: str, make: Callable[[], Iterator[Part]]) -> list[Part]:
     return parts
 
 
-def _measured(run: RunResult) -> tuple[Measured | None, tuple[Part, ...]]:
+def _measure_security(run: RunResult) -> tuple[Measured | None, tuple[Part, ...]]:
     """The measurements of a run, with its audit, and the parts that show them."""
     try:
         measured = measure(run)
@@ -192,13 +196,13 @@ def _verdict(stated: Verdict, audit: AuditReport | None) -> Verdict:
     if stated.state == "bad" or (stated.state == "unsure" and state == "good"):
         state = stated.state
     names = sorted({name for each in audit.findings for name in each.culprits})
-    found = plural(len(audit.findings), "finding") if audit.findings else MEANINGS[judgement]
-    found += f", against {', '.join(names)}." if names else "." if audit.findings else ""
+    detail = plural(len(audit.findings), "finding") if audit.findings else MEANINGS[judgement]
+    detail += f", against {', '.join(names)}." if names else "." if audit.findings else ""
     words = f"Audit: {judgement.value} · {stated.words}"
-    return Verdict(state, words, f"{found} The run reports: {stated.reason}")
+    return Verdict(state, words, f"{detail} The run reports: {stated.reason}")
 
 
-def _stated(run: RunResult) -> Verdict:
+def _read_verdict(run: RunResult) -> Verdict:
     """The verdict that the run itself reports."""
     if run.status == FAILED:
         return Verdict("bad", "The run failed", run.facts.reason or "")
@@ -290,12 +294,12 @@ def _animation(run: RunResult, replica: ReplicaBlocks | None, asked: Sequence[in
     scenario = _faults(run.scenario)
     special = dict(_special(run, replica))
     try:
-        found = gather(run.events(), scenario.instances, special, asked)
+        animation = gather(run.events(), scenario.instances, special, asked)
     except ReportError as error:
         if asked:
             raise
         return Absent("The messages", str(error))
-    return found or Absent("The messages", "the trace of this run contains no slot")
+    return animation or Absent("The messages", "the trace of this run contains no slot")
 
 
 def _special(run: RunResult, replica: ReplicaBlocks | None) -> Iterator[tuple[int, str]]:

@@ -39,24 +39,24 @@ def screening_section(run: RunResult) -> Iterator[PageSection]:
     """Yield the section of a run whose scenario has a screening."""
     if run.scenario.screening is None:
         return
-    found = run.facts.screening
+    screening = run.facts.screening
     parts: tuple[Part, ...] = (Absent("The screening", f"the run is {run.status}"),)
-    if found is not None:
-        parts = (_measured(found), _sees(found))
+    if screening is not None:
+        parts = (_tabulate_results(screening), _tabulate_visibility(screening))
     command = f"tclearn screen {shell_word(str(run.path))}"
     yield PageSection("screening", "Screening under encryption", _WORDS, parts, command)
 
 
-def _measured(found: Screening) -> Table:
-    said = asdict(found) | asdict(found.costs)
-    rows = tuple((words, _number(said[name])) for name, words in _ROWS.items())
+def _tabulate_results(screening: Screening) -> Table:
+    figures = asdict(screening) | asdict(screening.costs)
+    rows = tuple((words, _number(figures[name])) for name, words in _ROWS.items())
     return Table(("", "value"), rows, key="screening", title="Results and costs")
 
 
-def _sees(found: Screening) -> Table:
+def _tabulate_visibility(screening: Screening) -> Table:
     rows = tuple(
         (role, *("yes" if name in what else "no" for name in _ITEMS))
-        for role, what in found.sees.items()
+        for role, what in screening.sees.items()
     )
     about = "Tested for one patient, with all data that each role created or received."
     return Table(

@@ -20,27 +20,27 @@ _COVERS: dict[Cover, tuple[str, Role]] = {
 
 def security_parts(measured: Measured, tolerated_loss_ppm: int) -> Iterator[Part]:
     """The six measures with their formulas, and the principles."""
-    found = dimensions(measured)
-    yield _bars(found)
-    yield _formulas(found)
+    metrics = dimensions(measured)
+    yield _bars(metrics)
+    yield _formulas(metrics)
     yield _principles(principles(measured, tolerated_loss_ppm))
 
 
-def _bars(found: tuple[Dimension, ...]) -> BarChart:
-    notes = tuple(f"{each.name}: {_share(each.value)}\n{each.formula}" for each in found)
+def _bars(metrics: tuple[Dimension, ...]) -> BarChart:
+    notes = tuple(f"{each.name}: {_share(each.value)}\n{each.formula}" for each in metrics)
     return BarChart(
         "dimensions",
         "Six measures of security",
         "100 % is the best possible value. A missing bar was not measured.",
         ChartAxis(""),
         ChartAxis("", 0.0, 1.0, percent=True),
-        tuple(each.name for each in found),
-        (Bars("this run", tuple(each.value for each in found), "global", notes),),
+        tuple(each.name for each in metrics),
+        (Bars("this run", tuple(each.value for each in metrics), "global", notes),),
         lying=True,
     )
 
 
-def _formulas(found: tuple[Dimension, ...]) -> Table:
+def _formulas(metrics: tuple[Dimension, ...]) -> Table:
     rows = tuple(
         (
             each.name,
@@ -48,13 +48,13 @@ def _formulas(found: tuple[Dimension, ...]) -> Table:
             each.sentence,
             Span(each.formula, "neutral"),
         )
-        for each in found
+        for each in metrics
     )
     columns = ("measure", "value", "", "formula")
     return Table(columns, rows, key="formulas", title="Formulas and inputs")
 
 
-def _principles(found: tuple[Principle, ...]) -> Table:
+def _principles(assessed: tuple[Principle, ...]) -> Table:
     rows = tuple(
         (
             f"{each.number} {each.name}",
@@ -62,7 +62,7 @@ def _principles(found: tuple[Principle, ...]) -> Table:
             each.mechanism,
             "\n".join(map(_check, each.checks)),
         )
-        for each in found
+        for each in assessed
     )
     columns = ("principle", "this run", "mechanism", "metric")
     about = "EU, Ethics Guidelines for Trustworthy AI (2019), as far as a run can test them."
@@ -70,7 +70,7 @@ def _principles(found: tuple[Principle, ...]) -> Table:
 
 
 def _check(check: Check) -> str:
-    return f"{'✓' if check.met else '✕'} {check.asks}: {check.found}"
+    return f"{'✓' if check.met else '✕'} {check.asks}: {check.metric}"
 
 
 def _share(value: float | None) -> str:

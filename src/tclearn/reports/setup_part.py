@@ -17,7 +17,7 @@ BANDS_MAX: Final = 6
 """The most bands in one chart: more would hide each other."""
 NAMES_MAX: Final = 6
 """The most hospitals of a group that are named."""
-_TOLD: Final = frozenset(
+_SHOWN_ELSEWHERE: Final = frozenset(
     {"kind", "hospital", "hospitals", "groups", "senders", "receivers", "from_round"}
     | {"until_round", "start_us", "heal_us", "at_us", "recover_us"}
 )
@@ -26,7 +26,10 @@ _TOLD: Final = frozenset(
 
 def faults_table(scenario: Scenario) -> Table:
     """List the faults of a scenario."""
-    rows = tuple((each.kind, _who(each), _when(each), _how(each)) for each in scenario.faults)
+    rows = tuple(
+        (each.kind, _who(each), _describe_timing(each), _describe_settings(each))
+        for each in scenario.faults
+    )
     return Table(("fault", "hospitals", "when", ""), rows, key="faults", title="Faults")
 
 
@@ -37,7 +40,7 @@ def _who(fault: Fault) -> str:
     return first_of(names, NAMES_MAX)
 
 
-def _when(fault: Fault) -> str:
+def _describe_timing(fault: Fault) -> str:
     match fault:
         case Partition(from_round=None):
             return _span(fault.start_us, fault.heal_us)
@@ -56,14 +59,18 @@ def _span(start_us: int, end_us: int | None) -> str:
     return f"from {seconds(start_us)}" + ("" if end_us is None else f" to {seconds(end_us)}")
 
 
-def _how(fault: Fault) -> str:
-    given: Mapping[str, Any] = fault.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+def _describe_settings(fault: Fault) -> str:
+    settings: Mapping[str, Any] = fault.model_dump(
+        mode="json", by_alias=True, exclude_defaults=True
+    )
     fields = type(fault).model_fields
-    told = _TOLD | {fields[name].alias for name in _TOLD if name in fields}
+    shown_elsewhere = _SHOWN_ELSEWHERE | {
+        fields[name].alias for name in _SHOWN_ELSEWHERE if name in fields
+    }
     return ", ".join(
         f"{name.replace('_', ' ')} {_value(value)}".strip()
-        for name, value in given.items()
-        if name not in told
+        for name, value in settings.items()
+        if name not in shown_elsewhere
     )
 
 

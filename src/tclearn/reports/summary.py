@@ -23,15 +23,20 @@ NAMES_MAX: Final = 4
 
 def story(run: RunResult, charged: Sequence[ProvenFault]) -> str:
     """Tell what happened in a run; empty where it left nothing to tell."""
-    sentences = [*_violated(run), *_recalled(run), *_convicted(charged), *_disturbed(run.scenario)]
+    sentences = [
+        *_describe_violations(run),
+        *_describe_recalls(run),
+        *_describe_convictions(charged),
+        *_describe_outages(run.scenario),
+    ]
     try:
-        poisoned = list(_poisoned(run))
+        poisoned = list(_describe_poisoning(run))
     except ReportError:
         poisoned = []  # the run was stopped before it wrote its tables
-    return " ".join(f"{each}." for each in (*sentences, *(poisoned or _judged(run))))
+    return " ".join(f"{each}." for each in (*sentences, *(poisoned or _describe_decisions(run))))
 
 
-def _disturbed(scenario: Scenario) -> Iterator[str]:
+def _describe_outages(scenario: Scenario) -> Iterator[str]:
     """Partitions and crashes."""
     for fault in scenario.faults:
         if isinstance(fault, Partition) and fault.from_round is None:
@@ -42,41 +47,41 @@ def _disturbed(scenario: Scenario) -> Iterator[str]:
             yield f"The network was partitioned from round {fault.from_round} {last}"
     crashed = dict.fromkeys(fault.hospital for fault in scenario.faults if isinstance(fault, Crash))
     if crashed:
-        yield f"{_named(list(crashed), 'hospital')} crashed"
+        yield f"{_name_or_count(list(crashed), 'hospital')} crashed"
 
 
-def _violated(run: RunResult) -> Iterator[str]:
+def _describe_violations(run: RunResult) -> Iterator[str]:
     for name, each in run.facts.verdicts.items():
         if each.verdict == "violated":
             yield f"{name.capitalize()} was violated: {each.reason}"
 
 
-def _recalled(run: RunResult) -> Iterator[str]:
+def _describe_recalls(run: RunResult) -> Iterator[str]:
     if recalls := run.facts.drill.recalls if run.facts.drill else ():
         models = plural(sum(each.withdrawn for each in recalls), "model")
         yield f"The coalition withdrew {models} in {plural(len(recalls), 'recall')}"
 
 
-def _convicted(charged: Sequence[ProvenFault]) -> Iterator[str]:
+def _describe_convictions(charged: Sequence[ProvenFault]) -> Iterator[str]:
     names = list(dict.fromkeys(str(each.node) for each in charged))
     if names:
         verb = "is" if len(names) == 1 else "are"
-        yield f"{_named(names, 'hospital')} {verb} convicted by signed evidence"
+        yield f"{_name_or_count(names, 'hospital')} {verb} convicted by signed evidence"
 
 
-def _poisoned(run: RunResult) -> Iterator[str]:
+def _describe_poisoning(run: RunResult) -> Iterator[str]:
     updates, rounds = run.updates, run.rounds
     chosen = updates[updates["poisoned"]]
     if chosen.empty:
         return
     hospitals = list(dict.fromkeys(map(str, chosen["hospital"])))
     slots = sorted({int(each) for each in chosen["slot"]})
-    where = _when(run, slots)
+    where = _name_rounds(run, slots)
     fates = [str(each) for each in chosen["fate"]]
-    yield f"{_named(hospitals, 'hospital')} poisoned {where}; {_fate(fates, slots, rounds)}"
+    yield f"{_name_or_count(hospitals, 'hospital')} poisoned {where}; {_fate(fates, slots, rounds)}"
 
 
-def _when(run: RunResult, slots: Sequence[int]) -> str:
+def _name_rounds(run: RunResult, slots: Sequence[int]) -> str:
     """Name the rounds of learning of some slots, or the slots if the ledger does not reach them."""
     try:
         steps = islice(walk(reference_of(run.path).directory), max(slots))
@@ -132,12 +137,12 @@ def _votes(slot: int, rounds: "pd.DataFrame") -> tuple[int, int] | None:
     return None
 
 
-def _judged(run: RunResult) -> Iterator[str]:
+def _describe_decisions(run: RunResult) -> Iterator[str]:
     accepted, rejected = run.facts.accepted or 0, run.facts.rejected or 0
     if accepted + rejected:
         refused = f"refused {rejected}" if rejected else "refused none"
         yield f"The coalition accepted {plural(accepted, 'model')} and {refused}"
 
 
-def _named(names: Sequence[str], kind: str) -> str:
+def _name_or_count(names: Sequence[str], kind: str) -> str:
     return listed(names) if len(names) <= NAMES_MAX else plural(len(names), kind)

@@ -127,15 +127,15 @@ def _groups(
     The result is empty if there are no inner sets, or if they overlap.
     """
     number = {hospital: index for index, hospital in enumerate(hospitals)}
-    found = dict.fromkeys(
+    groups = dict.fromkeys(
         tuple(sorted(number[node] for node in nodes_of(inner) if node in number))
         for quorum_set in quorum_sets.values()
         for inner in quorum_set.inner_sets
     )
-    members = [index for group in found for index in group]
-    if not found or len(members) != len(set(members)):
+    members = [index for group in groups for index in group]
+    if not groups or len(members) != len(set(members)):
         return []
-    return [*map(list, found), *([index] for index in number.values() if index not in members)]
+    return [*map(list, groups), *([index] for index in number.values() if index not in members)]
 
 
 def _places(
@@ -144,7 +144,7 @@ def _places(
     """Positions on a circle, by group; without groups, by trust edges if those differ."""
     count = len(hospitals)
     if groups:
-        return _grouped(groups, count)
+        return _lay_out_groups(groups, count)
     circle = [(sin(2 * pi * index / count), cos(2 * pi * index / count)) for index in range(count)]
     alike = len(edges) in (count * (count - 1), count - 1)  # all trust all, or all trust one
     if alike or not 3 <= count <= FORCES_MAX:
@@ -155,11 +155,11 @@ def _places(
     graph.add_nodes_from(range(count))
     graph.add_edges_from(edges)
     start = dict(enumerate(circle))
-    found = nx.spring_layout(graph, pos=start, seed=0, iterations=200, k=2.2 / count**0.5)
-    return [(float(found[index][0]), float(found[index][1])) for index in range(count)]
+    positions = nx.spring_layout(graph, pos=start, seed=0, iterations=200, k=2.2 / count**0.5)
+    return [(float(positions[index][0]), float(positions[index][1])) for index in range(count)]
 
 
-def _grouped(groups: list[list[int]], count: int) -> list[tuple[float, float]]:
+def _lay_out_groups(groups: list[list[int]], count: int) -> list[tuple[float, float]]:
     """A small circle for each group, on a large one."""
     places = [(0.0, 0.0)] * count
     small = min(0.34, 1.2 * pi / (2 * len(groups)))

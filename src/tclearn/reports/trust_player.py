@@ -37,7 +37,7 @@ class TrustPart:
         return {
             "kinds": [list(each) for each in self.kinds],
             "groups": list(self.groups),
-            "sets": [_numbered(each, number) for each in sets],
+            "sets": [_encode_quorum_set(each, number) for each in sets],
             "nodes": [
                 {
                     "name": name,
@@ -50,10 +50,10 @@ class TrustPart:
         }
 
 
-def _numbered(quorum_set: QuorumSet, number: Mapping[NodeId, int]) -> Sequence[Any]:
+def _encode_quorum_set(quorum_set: QuorumSet, number: Mapping[NodeId, int]) -> Sequence[Any]:
     """A quorum set as [threshold, nodes, inner sets]; nodes that are not shown count as failed."""
     return [
         quorum_set.threshold,
         [number[node] for node in quorum_set.validators if node in number],
-        [_numbered(each, number) for each in quorum_set.inner_sets],
+        [_encode_quorum_set(each, number) for each in quorum_set.inner_sets],
     ]

@@ -77,8 +77,8 @@ def audit(
     from tclearn.simulation.runs.audit_files import resume_points, write_evidence
 
     if level.upper() not in Level.__members__:
-        known = ", ".join(Level.__members__)
-        raise LedgerError(f"--level: expected one of {known}, found {level!r}")
+        level_names = ", ".join(Level.__members__)
+        raise LedgerError(f"--level: expected one of {level_names}, found {level!r}")
     options = AuditOptions(
         level=Level[level.upper()],
         thread_count=threads,

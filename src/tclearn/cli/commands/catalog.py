@@ -40,11 +40,11 @@ def list_() -> Output:
         kind: [{"name": name, "description": text} for name, text in descriptions.items()]
         for kind, descriptions in (("scenarios", scenarios), ("studies", studies))
     }
-    parts: list[Part] = [Facts(USES), "", _grouped("scenario", scenarios, SCENARIO_GROUPS), ""]
-    return Output([*parts, _grouped("study", studies, STUDY_GROUPS)], data)
+    parts: list[Part] = [Facts(USES), "", _group_table("scenario", scenarios, SCENARIO_GROUPS), ""]
+    return Output([*parts, _group_table("study", studies, STUDY_GROUPS)], data)
 
 
-def _grouped(
+def _group_table(
     kind: str, descriptions: Mapping[str, str], groups: Mapping[str, Sequence[str]]
 ) -> Table:
     rows: list[Sequence[Text]] = []
@@ -77,7 +77,7 @@ def show(
     libraries = (STUDIES,) if study else (SCENARIOS, STUDIES)
     shipped = [each / f"{scenario}.yaml" for each in libraries if is_shipped(scenario, each)]
     notes = [f"{scenario} is also a study: tclearn show {scenario} --study"] if shipped[1:] else []
-    checked = partial(_checked, scenario, overrides or (), study=study)
+    checked = partial(_load_valid, scenario, overrides or (), study=study)
     if shipped and not (resolved or overrides):  # needs no check, so pydantic is not loaded
         return Output([Verbatim(shipped[0].read_text("utf-8"))], lambda: checked()[1], notes=notes)
     from tclearn.config.yaml_loader import as_yaml
@@ -88,7 +88,7 @@ def show(
     )
 
 
-def _checked(name: str, overrides: Sequence[str], *, study: bool) -> tuple[str, dict[str, Any]]:
+def _load_valid(name: str, overrides: Sequence[str], *, study: bool) -> tuple[str, dict[str, Any]]:
     """The text of a valid scenario or study, and its values with all defaults."""
     from tclearn.config import load as scenarios
     from tclearn.config.source import document_kind, open_document

@@ -118,7 +118,7 @@ def explore(
     loaded = load(scenario, overrides or ())
     system, pace = system_of(loaded), Pace(patience, loses=drop, free=free)
     tuned = (rounds, span, last, values, mutations, pace) != (None, None, None, 2, False, Pace())
-    search = _selected(search, twins=tuned, systematic=views is not None, live=termination)
+    search = _select_search(search, twins=tuned, systematic=views is not None, live=termination)
     budget = Limit() if limit is None else parse_limit(limit)
     testbed = prepare_testbed(system, live=termination)
     view = ExplorationView(
@@ -161,7 +161,7 @@ def explore(
     return view.search(done, liars, bounds, process_time() - began, stop.signal())
 
 
-def _selected(
+def _select_search(
     named: SearchName | None, *, twins: bool, systematic: bool, live: bool
 ) -> SearchName | None:
     """The one search that the options ask for, if any."""
@@ -174,8 +174,8 @@ def _selected(
     }
     searches = sorted(filter(None, asked))
     if len(searches) > 1:
-        found = " and ".join(searches)
-        raise ExplorationError(f"expected the options of one search, found those of {found}")
+        names = " and ".join(searches)
+        raise ExplorationError(f"expected the options of one search, found those of {names}")
     if live and SearchName.SYSTEMATIC in searches:
         raise ExplorationError("--termination: the systematic search checks safety only")
     return searches[0] if searches else None

@@ -177,12 +177,12 @@ def _instances(scenario: "Scenario", run: Path, node: str | None) -> frozenset[s
     from tclearn.simulation.engine.directory import replica_name
     from tclearn.simulation.runs.errors import ReportError
 
-    known = {replica_name(each): each for each in expanded(scenario).instances}
+    by_name = {replica_name(each): each for each in expanded(scenario).instances}
     if node is None:
-        return frozenset(known.values())
-    chosen = known.get(replica_name(node))
+        return frozenset(by_name.values())
+    chosen = by_name.get(replica_name(node))
     if chosen is None:
-        raise ReportError(f"--node: {run} has no hospital {node!r}; it has {', '.join(known)}")
+        raise ReportError(f"--node: {run} has no hospital {node!r}; it has {', '.join(by_name)}")
     return frozenset({chosen})
 
 
@@ -227,5 +227,5 @@ def sees(
         from tclearn.analysis.leakage.matrix import observe
         from tclearn.reports.console.leakage import observers_output
 
-        found = observe(directory, bar.step, data, years, patients=patients)
-        return observers_output(directory, *found, patients=patients, limit=limit)
+        observation = observe(directory, bar.step, data, years, patients=patients)
+        return observers_output(directory, *observation, patients=patients, limit=limit)

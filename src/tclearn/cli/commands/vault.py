@@ -183,8 +183,8 @@ def volunteer(
 
     agreed, owner = _names(columns, "--columns"), VaultOwner(key)
     ages = volunteering.age_columns(agreed) if age is None else _names(age, "--age")
-    known = agreed if identifying is None else _names(identifying, "--identifying")
-    if others := {*ages, *known} - {*agreed}:
+    identifying_columns = agreed if identifying is None else _names(identifying, "--identifying")
+    if others := {*ages, *identifying_columns} - {*agreed}:
         raise typer.BadParameter(f"{min(others)!r} is not among --columns")
     records = owner.records(Vault(vault))
     rows = volunteering.released(records, agreed, ages, owner.pseudonym(formed(study)))
@@ -196,8 +196,8 @@ def volunteer(
             "table": out,
             "people": len({row[volunteering.PATIENT] for row in rows}),
             "in_decades": ages,
-            "identifying": known,
-            "people_with_rarest_combination": volunteering.rarest_count(rows, known),
+            "identifying": identifying_columns,
+            "people_with_rarest_combination": volunteering.rarest_count(rows, identifying_columns),
         },
         "The table is pseudonymised, not anonymous.",
     )

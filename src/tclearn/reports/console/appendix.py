@@ -22,15 +22,15 @@ def appendix_output(section: AppendixSection, plan: StudyPlan, saved: Measuremen
     if section.kind == "observers":
         cells = observe_cells(plan, saved)
         return Output(["", *_observers(cells)], [asdict(each) for each in cells])
-    found = compare_with_paper(section, plan.study.seed, saved)
+    comparison = compare_with_paper(section, plan.study.seed, saved)
     tables = (
-        _results(found.protocols),
-        _cheats(found.cheats, found.protocols["zkfl-pq-he"]),
-        _ablation(found.ablation),
-        _stages(found.protocols),
-        _security(found.protocols),
+        _results(comparison.protocols),
+        _cheats(comparison.cheats, comparison.protocols["zkfl-pq-he"]),
+        _ablation(comparison.ablation),
+        _stages(comparison.protocols),
+        _security(comparison.protocols),
     )
-    return Output([part for table in tables for part in ("", *table)], asdict(found))
+    return Output([part for table in tables for part in ("", *table)], asdict(comparison))
 
 
 def _observers(cells: Sequence[ObservedCell]) -> Iterator[Part]:
@@ -93,8 +93,8 @@ def _ablation(ablation: Sequence[AblationRow]) -> Iterator[Part]:
             f"{each.experiment.norm_bound:g}",
             str(each.experiment.attackers),
             paper.ABLATION.get((each.experiment.norm_bound, each.experiment.attackers), "-"),
-            _refused(each.published),
-            _refused(each.ours),
+            _format_rejections(each.published),
+            _format_rejections(each.ours),
             f"{each.ours.accepted} of {each.experiment.rounds}",
             percent(each.ours.test_score),
         )
@@ -106,7 +106,7 @@ def _ablation(ablation: Sequence[AblationRow]) -> Iterator[Part]:
     yield dim("models, accuracy: of zkfl-pq, which tolerates one attacker among five hospitals.")
 
 
-def _refused(run: ServerRun | OurRun) -> str:
+def _format_rejections(run: ServerRun | OurRun) -> str:
     return f"{run.detected}/{run.poisoned}, {run.false_alarms}/{run.honest}"
 
 

@@ -59,7 +59,7 @@ def _as_json(report: AuditReport, place: Place) -> dict[str, Any]:
 
 def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
     head, *rows = coverage(report)
-    yield Table(head, [(node, _coloured(verdict), *rest) for node, verdict, *rest in rows])
+    yield Table(head, [(node, _colour_judgement(verdict), *rest) for node, verdict, *rest in rows])
     yield ""
     yield from checked(report)
     for sentence in found(report, place):
@@ -73,10 +73,10 @@ def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
         yield from ("", "not ruled out by this audit:")
     for sentence in report.not_ruled_out:
         yield f"  - {sentence}"
-    yield from ("", _coloured(report.judgement.value))
+    yield from ("", _colour_judgement(report.judgement.value))
 
 
-def _coloured(verdict: str) -> Span:
+def _colour_judgement(verdict: str) -> Span:
     return {Judgement.VALID.value: good, Judgement.INVALID.value: bad}.get(verdict, unsure)(verdict)
 
 

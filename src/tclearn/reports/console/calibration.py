@@ -8,11 +8,11 @@ from tclearn.formatting.parts import Part, Table
 from tclearn.studies.calibration.result import Calibration
 
 
-def calibration_parts(found: Calibration) -> Iterator[Part]:
+def calibration_parts(calibration: Calibration) -> Iterator[Part]:
     """Yield one row for clean models and one per attack."""
-    rates = {"good": found.good, **found.attacks}
-    if found.poisoned is not None and len(found.attacks) > 1:
-        rates["all poisoned"] = found.poisoned
+    rates = {"good": calibration.good, **calibration.attacks}
+    if calibration.poisoned is not None and len(calibration.attacks) > 1:
+        rates["all poisoned"] = calibration.poisoned
     rows = [
         (
             name,
@@ -25,6 +25,7 @@ def calibration_parts(found: Calibration) -> Iterator[Part]:
     ]
     yield from (Table(("candidate", "accepted", "interval", "verdicts", "runs"), rows), "")
     yield (
-        f"Acceptance rates of honest hospitals in {len(found.seeds)} runs of {found.scenario};"
-        f" {percent(round(found.confidence * PPM))} confidence intervals over runs."
+        f"Acceptance rates of honest hospitals in {len(calibration.seeds)} runs of "
+        f"{calibration.scenario}; {percent(round(calibration.confidence * PPM))} confidence "
+        "intervals over runs."
     )

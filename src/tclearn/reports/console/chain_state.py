@@ -71,8 +71,8 @@ def data_output(state: ChainState) -> Output:
         _totals(name, each) for name, each in (*owned.items(), ("G", holdings.global_set)) if each
     ]
     columns = ("set", "blocks", "rows", "patients", "height", "quality", "root")
-    data["blocks"] = {node: _listed(each) for node, each in owned.items()}
-    data["global_blocks"] = _listed(holdings.global_set)
+    data["blocks"] = {node: _list_blocks(each) for node, each in owned.items()}
+    data["global_blocks"] = _list_blocks(holdings.global_set)
     return Output([_heading(state), "", Table(columns, rows), "", _ROUNDED], data)
 
 
@@ -89,7 +89,7 @@ def _totals(name: str, blocks: Sequence[RecordedBlock]) -> tuple[str, ...]:
     )
 
 
-def _listed(blocks: Sequence[RecordedBlock]) -> list[dict[str, Any]]:
+def _list_blocks(blocks: Sequence[RecordedBlock]) -> list[dict[str, Any]]:
     return [
         asdict(each.block) | {"root": each.block.root.hex(), "height": each.height}
         for each in blocks

@@ -76,7 +76,6 @@ def _cells(line: ComparisonRow) -> Iterator[Text]:
 
 
 def _value(value: Value, line: ComparisonRow) -> str:
-    """Format a value."""
     if value is None:
         return "-"
     if isinstance(value, bool):

@@ -113,23 +113,23 @@ class ExplorationView:
             words += ["--set", override]
         return command_line([*words, "--allow-code"] if code_is_allowed() else words)
 
-    def _violation(self, found: Found[Case | Schedule]) -> Output:
-        played, repeat = self._trace(found.case), self.command(found.case)
-        data = _as_json(self.scenario, found.violation) | {
-            "case": str(found.case),
-            "first_case": str(found.first),
+    def _violation(self, violation: Found[Case | Schedule]) -> Output:
+        played, repeat = self._trace(violation.case), self.command(violation.case)
+        data = _as_json(self.scenario, violation.violation) | {
+            "case": str(violation.case),
+            "first_case": str(violation.first),
             "culprits": dict(played.culprits),
             "trace": list(played.lines),
             "repeat": repeat,
         }
         lines = ["", *played.lines, *played.conclusion(), ""]
         rows = [("repeat", repeat)]
-        if isinstance(found.case, Case):  # the id of a schedule is too long to print twice
-            rows.insert(0, ("case", f"{found.case}, minimised from {found.first}"))
-        return self._judged([*lines, Facts(rows)], data, found.violation)
+        if isinstance(violation.case, Case):  # the id of a schedule is too long to print twice
+            rows.insert(0, ("case", f"{violation.case}, minimised from {violation.first}"))
+        return self._judged([*lines, Facts(rows)], data, violation.violation)
 
     def _judged(self, parts: Sequence[Part], data: object, violation: Violation) -> Output:
-        met = _expected(self.scenario, violation)
+        met = _is_expected(self.scenario, violation)
         reason = f": the scenario says {violation.property.value}: violated" if met else ""
         return Output([*parts, (expectation(met), reason)], data, 0 if met else 1)
 
@@ -213,7 +213,7 @@ class ExplorationView:
             yield f"  {share} of the cases; {twins.undecided:,} left a hospital without a decision"
 
 
-def _expected(scenario: Scenario, violation: Violation) -> bool:
+def _is_expected(scenario: Scenario, violation: Violation) -> bool:
     """Whether the author of the scenario expects this property to be violated."""
     match violation.property:
         case Property.AGREEMENT:
@@ -230,5 +230,5 @@ def _as_json(scenario: Scenario, violation: Violation) -> dict[str, Any]:
     return {
         "property": violation.property.value,
         "reason": violation.reason,
-        "expected": _expected(scenario, violation),
+        "expected": _is_expected(scenario, violation),
     }

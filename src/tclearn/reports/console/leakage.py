@@ -51,13 +51,13 @@ def _parts(matrix: Matrix | None, report: ReplayReport) -> Iterator[Part]:
 def _reconstructions(matrix: Matrix) -> Iterator[Part]:
     rows = []
     for row in matrix.rows:
-        cells, found = ["nothing"], row.reconstruction
-        if found is not None:
-            mean, _, high = found.gain
+        cells, reconstruction = ["nothing"], row.reconstruction
+        if reconstruction is not None:
+            mean, _, high = reconstruction.gain
             gain = f"{mean:+.3f}±{high - mean:.3f}"
-            held_out = "-" if found.held_out is None else f"{found.held_out:.3f}"
-            correlations = f"{found.attack:.3f}", f"{found.class_mean:.3f}"
-            cells = [str(found.patients), *correlations, gain, held_out]
+            held_out = "-" if reconstruction.held_out is None else f"{reconstruction.held_out:.3f}"
+            correlations = f"{reconstruction.attack:.3f}", f"{reconstruction.class_mean:.3f}"
+            cells = [str(reconstruction.patients), *correlations, gain, held_out]
         rows.append((row.observer, *cells))
     yield Table(("observer", "records", "attack", "class mean", "difference", "on T"), rows)
     yield ""

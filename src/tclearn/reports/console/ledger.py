@@ -39,7 +39,7 @@ _NOT_CHECKED = "the blocks before it, and therefore whether it was its proposer'
 def log_output(replica: Path) -> Output:
     """Show the history of a replica, one block per line."""
     blocks: list[dict[str, Any]] = [
-        _row(entry) | {"proof": _proven(entry)} for entry in entries(replica)
+        _row(entry) | {"proof": _describe_proofs(entry)} for entry in entries(replica)
     ]
     rows = [
         (
@@ -173,7 +173,7 @@ def _block(entry: Entry, run: Path) -> Iterator[Part]:
         yield from ("", Table(("verdict of", "accepts", "reason", "G", "L"), rows))
 
 
-def _proven(entry: Entry) -> str:
+def _describe_proofs(entry: Entry) -> str:
     """The statement proven of the block's updates; empty if they have no proofs."""
     body = entry.block.core.body
     updates = body.updates if isinstance(body, ModelCandidate | CollectionCandidate) else ()
@@ -182,14 +182,14 @@ def _proven(entry: Entry) -> str:
 
 
 def _proof_facts(entry: Entry) -> Iterator[tuple[str, str]]:
-    if proven := _proven(entry):
+    if proven := _describe_proofs(entry):
         judges = ", ".join(each.node for each in sorted(entry.block.seal.verdicts, key=_by_name))
         yield "proofs", f"{proven} for each update"
         yield "verified by", f"{judges} (by their verdicts)" if judges else "-"
 
 
-def _by_name(said: VoteSeal | VerdictSeal) -> Any:
-    return natural(said.node)
+def _by_name(signed: VoteSeal | VerdictSeal) -> Any:
+    return natural(signed.node)
 
 
 def _vote(vote: VoteSeal) -> str:
@@ -227,10 +227,10 @@ def _body_facts(block: Block, run: Path) -> Iterator[tuple[str, str]]:
 def _data_facts(body: ModelCandidate) -> Iterator[tuple[str, str]]:
     for entry in body.updates:
         if (data := entry.data) is not None:
-            said = [f"{entry.author}: root {short_digest(data.root.hex())}"]
-            said += [f"new block {each.number} ({each.rows} rows)" for each in data.new]
-            said += [f"votes block {each.number} into G" for each in data.global_votes]
-            yield "records", ", ".join(said)
+            details = [f"{entry.author}: root {short_digest(data.root.hex())}"]
+            details += [f"new block {each.number} ({each.rows} rows)" for each in data.new]
+            details += [f"votes block {each.number} into G" for each in data.global_votes]
+            yield "records", ", ".join(details)
 
 
 def _notice_facts(body: Candidate) -> Iterator[tuple[str, str]]:
@@ -246,30 +246,33 @@ def _notice_facts(body: Candidate) -> Iterator[tuple[str, str]]:
             pass
 
 
-def model_output(found: ModelAt, run: Path) -> Output:
+def model_output(model_at: ModelAt, run: Path) -> Output:
     """Show the model that was current at some time, and the members then."""
     store = BlobStore(run / BLOBS_FOLDER)
-    path = store.path(found.model.model.file)
-    members = sorted(found.state.members.nodes, key=natural)
-    withdrawn = found.withdrawn_at
+    path = store.path(model_at.model.model.file)
+    members = sorted(model_at.state.members.nodes, key=natural)
+    withdrawn = model_at.withdrawn_at
     facts = [
-        ("height", f"{found.state.height}, at {seconds(found.state.time_us)}"),
-        ("model", found.model.model.tensors.hex()),
+        ("height", f"{model_at.state.height}, at {seconds(model_at.state.time_us)}"),
+        ("model", model_at.model.model.tensors.hex()),
         ("file", shell_word(str(path)) + (" (encrypted)" if store.sealed else "")),
-        ("accepted", f"at height {found.model.height}" if found.model.height else "in the genesis"),
+        (
+            "accepted",
+            f"at height {model_at.model.height}" if model_at.model.height else "in the genesis",
+        ),
         ("withdrawn", "never" if withdrawn is None else f"at height {withdrawn}"),
     ]
     if withdrawn is not None:
-        facts.append(("with updates of", ", ".join(found.affected)))
+        facts.append(("with updates of", ", ".join(model_at.affected)))
     facts.append(("next decided by", ", ".join(members)))
     data = {
-        "height": found.state.height,
-        "time_us": found.state.time_us,
-        "model": found.model.model.tensors.hex(),
+        "height": model_at.state.height,
+        "time_us": model_at.state.time_us,
+        "model": model_at.model.model.tensors.hex(),
         "file": str(path),
-        "accepted_at": found.model.height,
-        "withdrawn_at": found.withdrawn_at,
-        "affected": list(found.affected),
+        "accepted_at": model_at.model.height,
+        "withdrawn_at": model_at.withdrawn_at,
+        "affected": list(model_at.affected),
         "members": members,
     }
     return Output([Facts(facts)], data)
@@ -300,25 +303,25 @@ def ratings_output(models: Iterable[Rated]) -> Output:
     return Output([table if rows else "this ledger contains no opinions"], data)
 
 
-def inclusion_output(found: ProvenRecord) -> Output:
+def inclusion_output(proven: ProvenRecord) -> Output:
     """Show what a valid inclusion proof establishes."""
-    core = found.block.core
+    core = proven.block.core
     claim = (
-        f": the {core.type} block at height {core.height}, core hash {found.core_hash.hex()}, is "
-        f"in the log of {found.owner}"
+        f": the {core.type} block at height {core.height}, core hash {proven.core_hash.hex()}, is "
+        f"in the log of {proven.owner}"
     )
     checked = (
-        f"checked: the cosignatures of that log at {found.checkpoint.size} blocks, and the "
-        f"{found.signature_count} signatures of the block against the keys and quorum sets of "
+        f"checked: the cosignatures of that log at {proven.checkpoint.size} blocks, and the "
+        f"{proven.signature_count} signatures of the block against the keys and quorum sets of "
         "that chain"
     )
     data = {
         "verdict": "proven",
-        "height": found.block.core.height,
-        "core_hash": found.core_hash.hex(),
-        "origin": found.checkpoint.origin,
-        "size": found.checkpoint.size,
-        "signatures": found.signature_count,
+        "height": proven.block.core.height,
+        "core_hash": proven.core_hash.hex(),
+        "origin": proven.checkpoint.origin,
+        "size": proven.checkpoint.size,
+        "signatures": proven.signature_count,
         "not_checked": _NOT_CHECKED,
     }
     return Output([(good("proven"), claim), checked, f"not checked: {_NOT_CHECKED}"], data)

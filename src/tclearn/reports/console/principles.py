@@ -20,7 +20,7 @@ def principles_output(principles: Sequence[Principle], run: Path) -> Output:
         parts.append(f"    by       {each.mechanism}")
         for check in each.checks:
             mark = good("met    ") if check.met else bad("not met")
-            parts.append(("    ", mark, f"  {check.asks}: {check.found}"))
+            parts.append(("    ", mark, f"  {check.asks}: {check.metric}"))
         parts.append(f"    see      {_command(each, run)}")
     covered = sum(each.cover == "covered" for each in principles)
     parts += ["", f"{covered} of {len(principles)} covered, as far as a run can test them"]
@@ -38,7 +38,7 @@ def _as_json(principle: Principle, directory: Path) -> dict[str, Any]:
         "cover": principle.cover,
         "mechanism": principle.mechanism,
         "checks": [
-            {"asks": each.asks, "met": each.met, "found": each.found} for each in principle.checks
+            {"asks": each.asks, "met": each.met, "found": each.metric} for each in principle.checks
         ],
         "shown_by": _command(principle, directory),
     }

@@ -54,10 +54,14 @@ def answer_output(answer: QuorumAnswer, graph: TrustGraph) -> Output:
     return Output(lines, answer_json(answer) | {"remarks": remarks}, status)
 
 
-def suggestion_output(found: Suggestion, *, organised: bool) -> Output:
+def suggestion_output(suggestion: Suggestion, *, organised: bool) -> Output:
     """Show proposed quorum sets, or why there are none."""
-    status = INTERSECTS if found.proposal else UNDECIDED if found.impossible is None else SPLIT
-    return Output(_suggestion_lines(found, organised=organised), _suggestion_json(found), status)
+    status = (
+        INTERSECTS if suggestion.proposal else UNDECIDED if suggestion.impossible is None else SPLIT
+    )
+    return Output(
+        _suggestion_lines(suggestion, organised=organised), _suggestion_json(suggestion), status
+    )
 
 
 def _status(report: QuorumAnalysis) -> int:
@@ -66,12 +70,12 @@ def _status(report: QuorumAnalysis) -> int:
     return INTERSECTS if report.complete else UNDECIDED
 
 
-def _suggestion_lines(found: Suggestion, *, organised: bool) -> list[str]:
-    if found.impossible is not None:
-        return [found.impossible]
-    if found.proposal is None:
+def _suggestion_lines(suggestion: Suggestion, *, organised: bool) -> list[str]:
+    if suggestion.impossible is not None:
+        return [suggestion.impossible]
+    if suggestion.proposal is None:
         return [_NONE_FOUND]
-    proposal = found.proposal
+    proposal = suggestion.proposal
     return [
         f"{proposal.form}.",
         f"{_SOURCE[proposal.searched]}, the smallest quorum has {proposal.quorum} hospitals;",
@@ -97,11 +101,11 @@ def _who(hospitals: int, organisations: int | None) -> str:
     return some if organisations is None else f"{some} or {plural(organisations, 'organisation')}"
 
 
-def _suggestion_json(found: Suggestion) -> dict[str, object]:
-    proposal = found.proposal
+def _suggestion_json(suggestion: Suggestion) -> dict[str, object]:
+    proposal = suggestion.proposal
     return {
-        "possible": True if proposal else None if found.impossible is None else False,
-        "proof": found.impossible,
+        "possible": True if proposal else None if suggestion.impossible is None else False,
+        "proof": suggestion.impossible,
         "proposal": None
         if proposal is None
         else {

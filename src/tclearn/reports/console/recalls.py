@@ -35,12 +35,12 @@ def evidence_words(evidence: RecallEvidence | None) -> str:
     if evidence is None:
         return "none recorded"
     if evidence.measured is None:
-        found = f"the author disowns its update at height {evidence.tested}"
+        measurement = f"the author disowns its update at height {evidence.tested}"
     else:
         change = " -> ".join(map(percent, evidence.measured))
-        found = f"{_MEASURES[evidence.ground]} {change} at height {evidence.tested}"
+        measurement = f"{_MEASURES[evidence.ground]} {change} at height {evidence.tested}"
     who = "every member can check it" if evidence.ground.is_checkable else "others must trust it"
-    return f"{found}; {who}"
+    return f"{measurement}; {who}"
 
 
 def _facts(rollback: Rollback) -> Iterator[tuple[str, str]]:

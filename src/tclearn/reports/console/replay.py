@@ -43,33 +43,33 @@ _VERBS: Final = {
 """The printed word of some kinds of event; ``--json`` has the kind itself."""
 
 
-def replay_output(run: Path, found: Replay, timeline: Timeline | None) -> Output:
+def replay_output(run: Path, replay: Replay, timeline: Timeline | None) -> Output:
     """Show the timeline, if there is one, and the comparison."""
-    lines = () if timeline is None else timeline_lines(timeline, found.trace)
-    return Output([*lines, *_parts(found)], _as_json(run, found, timeline), found.exit_status)
+    lines = () if timeline is None else timeline_lines(timeline, replay.trace)
+    return Output([*lines, *_parts(replay)], _as_json(run, replay, timeline), replay.exit_status)
 
 
-def _as_json(run: Path, found: Replay, timeline: Timeline | None) -> dict[str, Any]:
-    trace = found.trace
+def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, Any]:
+    trace = replay.trace
     return {
         "run": str(run),
-        "verdict": _VERDICTS[found.exit_status].text,
-        "status": found.status,
-        "replayed": found.replayed,
-        "whole": found.whole,
+        "verdict": _VERDICTS[replay.exit_status].text,
+        "status": replay.status,
+        "replayed": replay.replayed,
+        "whole": replay.whole,
         "trace": None
         if trace is None
         else {
             "same_lines": trace.line_count,
             "parting": None if trace.parting is None else asdict(trace.parting),
-            "stated_digest": found.stated_digest,
+            "stated_digest": replay.stated_digest,
             "recorded_digest": trace.recorded,
-            "replayed_digest": found.replayed_digest,
+            "replayed_digest": replay.replayed_digest,
         },
-        "replicas": {name: asdict(pair) for name, pair in found.replicas.items()},
-        "differences": list(found.differences),
-        "findings": [asdict(each) for each in found.findings],
-        "unchecked": list(found.unchecked),
+        "replicas": {name: asdict(pair) for name, pair in replay.replicas.items()},
+        "differences": list(replay.differences),
+        "findings": [asdict(each) for each in replay.findings],
+        "unchecked": list(replay.unchecked),
         "told": None
         if timeline is None
         else {
@@ -80,22 +80,22 @@ def _as_json(run: Path, found: Replay, timeline: Timeline | None) -> dict[str, A
     }
 
 
-def _parts(found: Replay) -> Iterator[Part]:
-    if found.replayed:
-        rows = [(name, *_ends(pair, whole=found.whole)) for name, pair in found.replicas.items()]
+def _parts(replay: Replay) -> Iterator[Part]:
+    if replay.replayed:
+        rows = [(name, *_ends(pair, whole=replay.whole)) for name, pair in replay.replicas.items()]
         yield from (Table(("replica", "recorded", "replayed"), rows), "")
-    if found.trace is not None:
-        lines = f"{found.trace.line_count} lines of {TRACE_FILE} are identical"
-        yield lines if found.trace.parting is None else f"the first {lines}"
-    if found.replayed and not found.whole:
-        yield _AS_FAR[found.status in WHOLE]
-    for each in found.differences[:SHOWN_COUNT_MAX]:
+    if replay.trace is not None:
+        lines = f"{replay.trace.line_count} lines of {TRACE_FILE} are identical"
+        yield lines if replay.trace.parting is None else f"the first {lines}"
+    if replay.replayed and not replay.whole:
+        yield _AS_FAR[replay.status in WHOLE]
+    for each in replay.differences[:SHOWN_COUNT_MAX]:
         yield bad("difference"), f" {each}"
-    if (hidden := len(found.differences) - SHOWN_COUNT_MAX) > 0:
+    if (hidden := len(replay.differences) - SHOWN_COUNT_MAX) > 0:
         yield f"and {hidden} more: see --json"
-    for each in found.unchecked:
+    for each in replay.unchecked:
         yield unsure("not compared"), f" {each}"
-    yield from ("", _VERDICTS[found.exit_status])
+    yield from ("", _VERDICTS[replay.exit_status])
 
 
 def _ends(pair: ReplicaPair, *, whole: bool) -> tuple[Text, Text]:
@@ -129,7 +129,7 @@ def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterato
         yield _summary(slot, moments, timeline, single=single)
     for slot, moments in full:
         yield f"slot {slot} in full" if single else f"slot {slot}, main events"
-        yield from _bounded(moments, parted, single=single)
+        yield from _limit_lines(moments, parted, single=single)
     if timeline.until is None:
         yield from ("", "one slot in full: --until SLOT; everything: --json")
     elif slots and slots[-1][0] < timeline.until:
@@ -142,7 +142,7 @@ def _in_order(timeline: Timeline) -> list[Moment]:
     return sorted(timeline.moments, key=lambda moment: moment.slot)
 
 
-def _bounded(moments: list[Moment], parted: int | None, *, single: bool) -> Iterator[Text]:
+def _limit_lines(moments: list[Moment], parted: int | None, *, single: bool) -> Iterator[Text]:
     hidden = len(moments) - HEAD_COUNT - TAIL_COUNT
     yield from _lines(moments if hidden <= 0 else moments[:HEAD_COUNT], parted, single=single)
     if hidden > 0:
@@ -172,7 +172,9 @@ def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bo
     parts = []
     if single:
         parts = [
-            f"validates {_statement(m.words, brief=True)}" for m in moments if m.kind == "judges"
+            f"validates {_describe_statement(m.words, brief=True)}"
+            for m in moments
+            if m.kind == "judges"
         ]
         parts += [f"appends {said(m)}" for m in moments if m.kind == "appends"]
         parts += [
@@ -201,11 +203,13 @@ def said(moment: Moment) -> str:
         case "sends":
             return f"{words['kind']}, {words['bytes']} bytes to each peer"
         case "hears":
-            return f"{words['kind']} of {words['by']}{_of_slot(moment)}: {_statement(words)}"
+            return (
+                f"{words['kind']} of {words['by']}{_of_slot(moment)}: {_describe_statement(words)}"
+            )
         case "says":
-            return f"{words['kind']}: {_statement(words)}"
+            return f"{words['kind']}: {_describe_statement(words)}"
         case "judges":
-            return _statement(words)
+            return _describe_statement(words)
         case "sets timer":
             return f"{words['timer']}, in {_seconds(words['delay_us'])}"
         case "timer ends" | "stops timer":
@@ -225,7 +229,7 @@ def _of_slot(moment: Moment) -> str:
     return "" if slot == moment.slot else f" (slot {slot})"
 
 
-def _statement(words: Mapping[str, Word], *, brief: bool = False) -> str:
+def _describe_statement(words: Mapping[str, Word], *, brief: bool = False) -> str:
     """The content of a statement without author, kind and slot; the brief form omits its value."""
     parts = []
     if "accept" in words:

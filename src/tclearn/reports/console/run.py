@@ -52,10 +52,10 @@ def exit_status(result: RunResult) -> int:
     """0 as expected, 1 not, 3 undecided; 128 + its number if a signal stopped the run."""
     if result.stopped_by is not None:
         return 128 + result.stopped_by
-    found = {each.verdict for each in result.facts.unexpected.values()}
-    if not found:
+    verdicts = {each.verdict for each in result.facts.unexpected.values()}
+    if not verdicts:
         return 0
-    return 3 if found == {Status.UNDECIDED} else 1
+    return 3 if verdicts == {Status.UNDECIDED} else 1
 
 
 def round_line(row: "RoundRow", scenario: Scenario) -> Text:

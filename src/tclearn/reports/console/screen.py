@@ -8,16 +8,19 @@ from tclearn.formatting.parts import Facts, Output, Part, Table
 from tclearn.simulation.screening.result import Screening
 
 
-def screening_output(title: str, found: Screening, more: Mapping[str, Any]) -> Output:
+def screening_output(title: str, screening: Screening, more: Mapping[str, Any]) -> Output:
     """Show accuracy, costs and what each party can read."""
-    costs = found.costs
+    costs = screening.costs
     sizes = (costs.record_bytes, costs.model_bytes, costs.score_bytes)
     facts = [
-        *(found.diagnoses.rows() if found.diagnoses else ()),
-        ("same class as in plaintext", percent_of_one(found.same_class)),
-        ("same as the trained model", percent_of_one(found.same_as_learned)),
-        ("AUC trained, encrypted", f"{_area(found.auc_learned)}, {_area(found.auc_encrypted)}"),
-        ("largest error of a score", f"{found.worst_error:.1e}"),
+        *(screening.diagnoses.rows() if screening.diagnoses else ()),
+        ("same class as in plaintext", percent_of_one(screening.same_class)),
+        ("same as the trained model", percent_of_one(screening.same_as_learned)),
+        (
+            "AUC trained, encrypted",
+            f"{_area(screening.auc_learned)}, {_area(screening.auc_encrypted)}",
+        ),
+        ("largest error of a score", f"{screening.worst_error:.1e}"),
         ("patient, researcher, cloud", _ms(costs.patient_ms, costs.researcher_ms, costs.cloud_ms)),
         ("keys, once per patient", f"{_ms(costs.keys_ms)}, {size(costs.key_bytes)}"),
         ("record, model, score", ", ".join(map(size, sizes))),
@@ -25,15 +28,15 @@ def screening_output(title: str, found: Screening, more: Mapping[str, Any]) -> O
     secrets = ("record", "model", "score")
     rows = [
         (role, *("yes" if name in readable else "-" for name in secrets))
-        for role, readable in found.sees.items()
+        for role, readable in screening.sees.items()
     ]
-    parts: list[Part] = [f"{title}: {found.patients} patients, each with their own key", ""]
+    parts: list[Part] = [f"{title}: {screening.patients} patients, each with their own key", ""]
     parts += [Facts(facts), "", Table(("who can read", *secrets), rows)]
     if "vaults" in more:
         parts += ["", *_vaults(more["vaults"])]
     if "joined" in more:
         parts += ["", f"{more['joined']} plaintext records of people who agreed to join a study"]
-    return Output(parts, {"cohort": title, **found.as_json(), **more})
+    return Output(parts, {"cohort": title, **screening.as_json(), **more})
 
 
 def _vaults(years: Mapping[str, Any]) -> Iterator[str]:

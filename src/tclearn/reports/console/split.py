@@ -39,10 +39,10 @@ def _remarks(scenario: Scenario, dataset: Dataset) -> str:
         if np.isnan(dataset.measurements).any()
         else "Features"
     )
-    said = (
+    remark = (
         "No row and no patient is in two sets. "
         f"{gaps} are scaled by {fitted[scenario.data.prepare.fit]}."
     )
     if not scenario.data.test_fraction_ppm and dataset.reserved is None:
-        said += " There is no test set T; set data.test_fraction to hold one out."
-    return said
+        remark += " There is no test set T; set data.test_fraction to hold one out."
+    return remark

@@ -44,7 +44,7 @@ def by_name(values: Mapping[str, str]) -> Spec:
 
 def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
     """The title, the scale and the numbers of an axis."""
-    known = [value for value in values if value is not None]
+    present = [value for value in values if value is not None]
     scale: Spec = {"zero": False, "nice": not axis.whole, "padding": 6}
     shown: Spec = {"labelOverlap": True, "tickCount": 6}
     if axis.percent:
@@ -53,7 +53,10 @@ def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
         shown |= {"format": "d", "tickMinStep": 1, "tickCount": 10}
     elif axis.log:
         scale = {"type": "log", "nice": False, "padding": 6}
-        shown |= {"format": ".3~r", "values": _powers(min(known, default=1), max(known, default=1))}
+        shown |= {
+            "format": ".3~r",
+            "values": _powers(min(present, default=1), max(present, default=1)),
+        }
     if axis.low is not None:
         scale |= {"domainMin": axis.low, "padding": 0}
     if axis.high is not None:

@@ -53,9 +53,9 @@ def _cells(chart: HeatMap) -> Iterator[Spec]:
 
 def _cell_marks(chart: HeatMap) -> Spec:
     """Text on the cells, dark where the cell is bright."""
-    known = [value for row in chart.values for value in row if value is not None] or [0.0]
-    low = min(known) if chart.unit.low is None else chart.unit.low
-    high = max(known) if chart.unit.high is None else chart.unit.high
+    present = [value for row in chart.values for value in row if value is not None] or [0.0]
+    low = min(present) if chart.unit.low is None else chart.unit.low
+    high = max(present) if chart.unit.high is None else chart.unit.high
     middle = (low + high) / 2
     bright = {"condition": {"test": f"datum.value > {middle}", "value": "#000"}, "value": "#fff"}
     mark = {"type": "text", "fontSize": 11, "aria": False}
