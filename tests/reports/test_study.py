@@ -1,13 +1,22 @@
 """The report of a study: what goes into which chart."""
 
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
+import pytest
+
+from tclearn import load_study
+from tclearn.formatting.parts import Table
 from tclearn.reports.chart import BarChart, HeatMap, LineChart
 from tclearn.reports.page_parts import Choice, Part
 from tclearn.reports.study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
+from tclearn.reports.study_report import study_page
 from tclearn.reports.study_thresholds import threshold_parts
-from tests.support.reporting import HOSTILE, quantile_results, threshold_results
+from tclearn.studies.results_schema import StudyFacts
+from tests.support.reporting import HOSTILE, make_study, quantile_results, threshold_results
+
+typed = StudyFacts.model_validate
 
 
 def one(parts: Iterator[Part]) -> Any:
@@ -26,7 +35,7 @@ def test_thresholds_are_drawn_against_the_number_of_hospitals_with_theory_beside
 
 
 def test_rates_are_drawn_against_the_share_of_faulty_hospitals() -> None:
-    choice = one(rate_parts(threshold_results()))
+    choice = one(rate_parts(typed(threshold_results())))
     assert isinstance(choice, Choice)
     assert choice.axes == (("protocol.name", ("majority", "scp")),)
     chart = choice.charts[0][1]
@@ -50,7 +59,7 @@ def test_without_an_axis_of_sizes_thresholds_are_bars() -> None:
 
 
 def test_quantiles_are_drawn_along_the_longest_axis_of_numbers_in_milliseconds() -> None:
-    choice = one(estimate_parts(quantile_results()))
+    choice = one(estimate_parts(typed(quantile_results())))
     assert [values for values, _ in choice.charts] == [("0",), ("0.1",)]
     chart = choice.charts[0][1]
     assert chart.y.title == "latency, milliseconds"
@@ -60,7 +69,7 @@ def test_quantiles_are_drawn_along_the_longest_axis_of_numbers_in_milliseconds()
 
 
 def test_two_axes_make_a_heat_map() -> None:
-    choice = one(heat_map_parts(quantile_results()))
+    choice = one(heat_map_parts(typed(quantile_results())))
     chart = choice.charts[0][1]
     assert isinstance(chart, HeatMap)
     assert chart.columns == ("4", "7", "10")
@@ -71,26 +80,26 @@ def test_two_axes_make_a_heat_map() -> None:
 def test_a_cell_that_is_missing_is_a_gap() -> None:
     results = quantile_results()
     results["cells"] = [each for each in results["cells"] if each["id"] != "c0"]
-    chart = one(heat_map_parts(results)).charts[0][1]
+    chart = one(heat_map_parts(typed(results))).charts[0][1]
     assert chart.values[0][0] is None
 
 
 def test_names_of_figures_differ_whatever_the_labels_are() -> None:
     results = threshold_results()
-    choice = one(rate_parts(results))
+    choice = one(rate_parts(typed(results)))
     keys = [chart.key for _, chart in choice.charts]
     assert keys == ["rates-01-majority", "rates-02-scp"]
     hostile = quantile_results("../../" + HOSTILE)
-    keys = [chart.key for _, chart in one(heat_map_parts(hostile)).charts]
+    keys = [chart.key for _, chart in one(heat_map_parts(typed(hostile))).charts]
     assert len(set(keys)) == len(keys)
     assert all("/" not in key and "<" not in key for key in keys)
 
 
 def test_a_study_of_no_cells_draws_nothing() -> None:
     results = {**quantile_results(), "cells": []}
-    assert list(rate_parts(results)) == []
-    assert list(estimate_parts(results)) == []
-    assert list(heat_map_parts(results)) == []
+    assert list(rate_parts(typed(results))) == []
+    assert list(estimate_parts(typed(results))) == []
+    assert list(heat_map_parts(typed(results))) == []
 
 
 def test_every_other_measure_that_differs_can_be_chosen() -> None:
@@ -101,21 +110,41 @@ def test_every_other_measure_that_differs_can_be_chosen() -> None:
             "agreement": {"held": number % 3, "violated": 2, "undecided": 0},
             "termination": {"held": 20, "violated": 0, "undecided": 0},
         }
-    choice = one(other_parts(results))
+    choice = one(other_parts(typed(results)))
     assert choice.axes[0] == ("measure", ("agreement", "messages"))
     charts = dict(choice.charts)
     assert charts["messages", "0"].lines[0].y == (0, 4, 8)
     assert charts["messages", "0"].lines[0].low == (-1, 3, 7)
     assert charts["agreement", "0"].lines[0].y == (0.0, 1 / 3, 0.5)
-    assert list(other_parts(threshold_results())) == []
+    assert list(other_parts(typed(threshold_results()))) == []
 
 
 def test_names_have_no_order_and_are_drawn_as_bars_with_their_intervals() -> None:
     results = quantile_results()
     results["axes"] = [{"name": "protocol.name", "values": ["majority", "scp"]}]
     results["cells"] = [each for each in results["cells"] if each["id"] in ("c0", "c2")]
-    chart = one(estimate_parts(results))
+    chart = one(estimate_parts(typed(results)))
     assert isinstance(chart, BarChart)
     assert chart.categories == ("majority", "scp")
     assert chart.bars[0].values == (400.0, 400.0)
     assert chart.bars[0].low == (360.0, 360.0)
+
+
+def test_thresholds_are_drawn_from_typed_results_and_from_results_without_cells() -> None:
+    results = threshold_results()
+    chart = one(threshold_parts(results))
+    assert one(threshold_parts(typed(results))) == chart
+    assert one(threshold_parts({key: results[key] for key in ("axes", "thresholds")})) == chart
+
+
+@pytest.mark.parametrize(
+    ("make", "key"), [(threshold_results, "thresholds"), (quantile_results, "cells")]
+)
+def test_the_page_has_the_columns_of_the_terminal(tmp_path: Path, make: Any, key: str) -> None:
+    study = load_study(make_study(tmp_path, make()))
+    printed = next(part for part in study.parts() if isinstance(part, Table))
+    section = next(each for each in study_page(study).sections if each.key == key)
+    table = section.parts[-1]
+    assert isinstance(table, Table)
+    assert list(table.columns[: len(printed.columns)]) == list(printed.columns)
+    assert [row[0] for row in table.rows] == [row[0] for row in printed.rows]

@@ -11,6 +11,7 @@ from tclearn.fl.data.scanners import low_dose
 from tclearn.studies.comparisons import Comparisons
 from tclearn.studies.estimates import cell_result, mean_of
 from tclearn.studies.findings import judged
+from tclearn.studies.results_schema import QuestionAsked, StudyFacts
 from tclearn.studies.statistics import mean_interval, rate_interval
 from tests.support.studies import RATES, Here, planned, run
 
@@ -60,10 +61,19 @@ def test_splits_of_one_data_set_widen_the_interval():
 def test_pairs_show_a_difference_between_overlapping_intervals():
     study = planned(SCORES)
     found, cells = compared(study, [100, 500, 900], [110, 511, 912])
-    assert cells[1]["estimate"]["low"] < cells[0]["estimate"]["high"]
-    assert 8 < cells[1]["difference"]["low"] < 11
-    results = {"cells": cells, "question": {"kind": "mean", "of": "test_score"}}
-    assert judged(study.study.expect, results, found.paired)[0]["met"]
+    assert cells[1].estimate.low < cells[0].estimate.high
+    assert 8 < cells[1].difference["low"] < 11
+    question = QuestionAsked(kind="mean", of="test_score", confidence=0.95)
+    results = StudyFacts(
+        study="paired",
+        as_expected=True,
+        expectations=[],
+        question=question,
+        axes=[],
+        cells=cells,
+        thresholds=[],
+    )
+    assert judged(study.study.expect, results, found.paired)[0].met
 
 
 def test_the_worst_cell_is_measured_on_other_seeds_than_chose_it():

@@ -12,6 +12,7 @@ from tclearn.studies.claims import Expectation
 from tclearn.studies.engines.local import LocalEngine
 from tclearn.studies.family import Family
 from tclearn.studies.findings import judged
+from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.statistics import rate_interval
 from tclearn.studies.store import RESULTS_FILE, as_json
 from tclearn.studies.thresholds import Seen, threshold_result
@@ -117,12 +118,14 @@ def test_a_threshold_lies_between_probes(
 ) -> None:
     found = threshold_result(family(), {at: Seen(*each) for at, each in probes.items()})
     keys = ("located", "interval", "agrees", "decided", "note")
-    assert tuple(found[key] for key in keys) == expected
-    assert (found["theory"], found["theory_interval"]) == (1, [1, 2])
+    assert tuple(getattr(found, key) for key in keys) == expected
+    assert (found.theory, found.theory_interval) == (1, [1, 2])
 
 
 def cell(n: int, protocol: str, latency_us: float, held: int) -> dict[str, Any]:
     return {
+        "id": f"{n}-{protocol}",
+        "replications": 10,
         "axes": {"hospitals": n, "protocol.name": protocol},
         "estimate": {"of": "latency_us", "value": latency_us, "low": latency_us - 50, "high": None},
         "measures": {
@@ -139,7 +142,17 @@ def cell(n: int, protocol: str, latency_us: float, held: int) -> dict[str, Any]:
 
 
 RESULTS: dict[str, Any] = {
-    "question": {"of": "latency_us", "is": "held", "confidence": 0.95},
+    "study": "latencies",
+    "as_expected": True,
+    "expectations": [],
+    "axes": [],
+    "question": {
+        "kind": "quantile",
+        "quantile": 0.5,
+        "of": "latency_us",
+        "is": "held",
+        "confidence": 0.95,
+    },
     "thresholds": [],
     "cells": [
         cell(4, "pbft", 200.0, 10),
@@ -200,8 +213,8 @@ RESULTS: dict[str, Any] = {
 def test_an_expectation_of_cells_is_a_sentence(
     expected: dict[str, Any], met: bool, found: str
 ) -> None:
-    (outcome,) = judged([Expectation.model_validate(expected)], RESULTS)
-    assert (outcome["met"], found in outcome["found"]) == (met, True), outcome
+    (outcome,) = judged([Expectation.model_validate(expected)], StudyFacts.model_validate(RESULTS))
+    assert (outcome.met, found in outcome.found) == (met, True), outcome
 
 
 def test_a_study_is_data_frames(tmp_path: Path) -> None:

@@ -89,7 +89,7 @@ def results_of(folder: Path, name: str) -> dict[str, Any]:
     with new_directory(None, folder, name) as directory:
         identity = identity_of(made)
         assert carry_out(made, directory, identity, Here(), Nobody(), lambda: False)
-        results = summarise(made, directory, identity)
+        results = summarise(made, directory, identity).to_json()
     assert all(cell["replications"] == 1 for cell in results["cells"])
     return results
 

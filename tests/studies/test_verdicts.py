@@ -5,7 +5,7 @@ import pytest
 from tclearn.config import quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.studies.cell import scenario_of, trial_at
-from tclearn.studies.findings import is_refuted
+from tclearn.studies.results_schema import StudyFacts
 from tests.support.places import ROOT
 from tests.support.studies import Here, convict, planned, run
 
@@ -100,7 +100,7 @@ def test_repeated_runs_do_not_show_termination(tmp_path):
 )
 def test_few_runs_refute_a_claim_but_never_say_that_it_holds(tmp_path, claim, refuted):
     results = halted(tmp_path, 4, 2, f"expect=[{{thresholds: {{{claim}}}}}]")
-    assert is_refuted(results) == refuted
+    assert StudyFacts.model_validate(results).refuted == refuted
     assert "no failure yet with 1, broken with 2" in results["expectations"][0]["found"]
 
 

@@ -85,7 +85,13 @@ def threshold_results(label: str = "two-faced") -> dict[str, Any]:
                 rate = float(faulty == held)
                 cells.append(_cell({**where, "faulty": faulty}, "agreement", rate, len(cells)))
                 probes.append(
-                    {"faulty": faulty, "held": 20 * rate, "replications": 20, "low": 0, "high": 1}
+                    {
+                        "faulty": faulty,
+                        "held": int(20 * rate),
+                        "replications": 20,
+                        "low": 0,
+                        "high": 1,
+                    }
                 )
             thresholds.append(
                 {

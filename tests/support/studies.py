@@ -106,7 +106,7 @@ def run(study: StudyPlan, engine: Engine, path: Path) -> dict[str, Any]:
     with StudyDirectory(path) as directory:
         directory.take()
         assert carry_out(study, directory, identity, engine, Nobody(), lambda: False)
-        return summarise(study, directory, identity)
+        return summarise(study, directory, identity).to_json()
 
 
 def files(path: Path, *, but: tuple[str, ...] = ("lock", "study.json")) -> dict[str, bytes]:

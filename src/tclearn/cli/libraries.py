@@ -40,6 +40,7 @@ MODULES: Final[Mapping[str, str]] = MappingProxyType(
         "tenseal": "tenseal",
         "torch": "torch",
         "typer": "typer",
+        "typing-extensions": "typing_extensions",
         "vl-convert-python": "vl_convert",
         "zstandard": "zstandard",
     }

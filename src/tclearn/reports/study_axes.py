@@ -4,7 +4,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import product
-from typing import Any, Final, TypeAlias
+from typing import Final, TypeAlias, TypeVar
+
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.studies.results_schema import CellResult, StudyFacts, StudyThresholds, ThresholdResult
 
 from .chart import Chart
 from .page_parts import Absent, Choice, Part
@@ -13,10 +16,9 @@ Value: TypeAlias = str | int | float | bool
 """One value of an axis."""
 Axes: TypeAlias = Sequence[tuple[str, Sequence[Value]]]
 """Names and values, in the order of the study."""
-Results: TypeAlias = Mapping[str, Any]
-"""The content of ``results.json``."""
 Where: TypeAlias = Mapping[str, Value]
 """One value for each of some axes."""
+_Entry = TypeVar("_Entry", CellResult, ThresholdResult)
 
 FAULTY: Final = "faulty"
 """The axis of the number of faulty hospitals."""
@@ -28,9 +30,9 @@ CHARTS_MAX: Final = 60
 """The most figures in one selector."""
 
 
-def axes_of(results: Mapping[str, Any]) -> list[tuple[str, list[Value]]]:
+def axes_of(results: StudyFacts | StudyThresholds) -> list[tuple[str, list[Value]]]:
     """Every axis with its values."""
-    return [(str(each["name"]), list(each["values"])) for each in results["axes"]]
+    return [(each.name, list(each.values)) for each in results.axes]
 
 
 def value_words(value: object) -> str:
@@ -43,6 +45,18 @@ def value_words(value: object) -> str:
 def is_number(value: object) -> bool:
     """Whether the value of an axis is a number."""
     return isinstance(value, int | float) and not isinstance(value, bool)
+
+
+def position(entry: CellResult | ThresholdResult, axis: str) -> float:
+    """The value of a numeric axis at a cell or threshold.
+
+    Raises:
+        ReportError: It is no number.
+    """
+    value = entry.axes[axis]
+    if isinstance(value, str):
+        raise ReportError(f"the results are damaged: the axis {axis} has a value that is no number")
+    return value
 
 
 def lines_axis(axes: Axes, taken: str) -> str | None:
@@ -114,20 +128,20 @@ def _key(key: str, words: Sequence[str], number: int) -> str:
     return f"{key}-{number + 1:02d}-{joined}" if joined else key
 
 
-def found_at(found: Sequence[Results], where: Where) -> list[Results]:
+def found_at(found: Sequence[_Entry], where: Where) -> list[_Entry]:
     """The entries at a point; values match only if they have the same type."""
     return [
         each
         for each in found
         if all(
-            each["axes"].get(name) == value
-            and isinstance(each["axes"].get(name), bool) == isinstance(value, bool)
+            each.axes.get(name) == value
+            and isinstance(each.axes.get(name), bool) == isinstance(value, bool)
             for name, value in where.items()
         )
     ]
 
 
-def values_of(results: Results, name: str | None) -> list[Value | None]:
+def values_of(results: StudyFacts | StudyThresholds, name: str | None) -> list[Value | None]:
     """The values of an axis; a single None if there is no such axis."""
     return next((list(values) for each, values in axes_of(results) if each == name), [None])
 
@@ -139,7 +153,7 @@ def line_name(name: str | None, value: Value | None) -> str:
     return f"{value} hospitals" if name == HOSPITALS else value_words(value)
 
 
-def titled(title: str, where: Where, results: Results) -> str:
+def titled(title: str, where: Where, results: StudyFacts | StudyThresholds) -> str:
     """A title with the values that the reader has chosen."""
     several = {name for name, values in axes_of(results) if len(values) > 1}
     words = [value_words(value) for name, value in where.items() if name in several]

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one
+from tclearn.studies.results_schema import CellResult, StudyFacts, ThresholdResult
 
 from .chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
 from .page_parts import Part
@@ -11,7 +12,6 @@ from .palette import series
 from .study_axes import (
     FAULTY,
     HOSPITALS,
-    Results,
     Value,
     Where,
     along_axis,
@@ -21,6 +21,7 @@ from .study_axes import (
     is_number,
     line_name,
     lines_axis,
+    position,
     titled,
     value_words,
     values_of,
@@ -32,34 +33,32 @@ _COUNT_MAX: Final = 1000
 """Above this, an integer axis has ticks at round numbers only."""
 
 
-def rate_parts(results: Results) -> Iterator[Part]:
+def rate_parts(results: StudyFacts) -> Iterator[Part]:
     """Rates against the share of faulty hospitals, from cells that have such an axis."""
     axes = axes_of(results)
-    cells = [each for each in results["cells"] if is_number(each["axes"].get(FAULTY))]
-    if not cells or results["question"]["kind"] not in ("rate", "threshold"):
+    cells = [each for each in results.cells if is_number(each.axes.get(FAULTY))]
+    if not cells or results.question.kind not in ("rate", "threshold"):
         return
     others = [each for each in axes if each[0] != FAULTY]
     lines = lines_axis(others, FAULTY)
-    if not any(name == FAULTY for name, _ in axes):
-        axes = [*axes, (FAULTY, [])]
     yield from chosen_by(
         "rates", others, (FAULTY, lines), lambda where: _rates(results, cells, where, lines)
     )
 
 
 def _rates(
-    results: Results, cells: Sequence[Results], where: Where, lines: str | None
+    results: StudyFacts, cells: Sequence[CellResult], where: Where, lines: str | None
 ) -> Chart | None:
     drawn: list[Line] = []
-    share = all(_size(each, results) for each in cells)
+    share = all(_size(each) for each in cells)
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        found = sorted(found_at(cells, point), key=lambda each: each["axes"][FAULTY])
-        found = [each for each in found if each["estimate"]["value"] is not None]
+        found = sorted(found_at(cells, point), key=lambda each: position(each, FAULTY))
+        found = [each for each in found if each.estimate.value is not None]
         if not found:
             continue
         name = line_name(lines, value) or "measured"
-        places = tuple(_share(each, results) if share else each["axes"][FAULTY] for each in found)
+        places = tuple(_share(each) if share else position(each, FAULTY) for each in found)
         drawn.append(_measured(name, places, found, Scale(1.0, ChartAxis("")), number))
         # A deterministic prediction would be hidden under the measurement, so it is drawn as a
         # step.
@@ -67,7 +66,7 @@ def _rates(
         drawn += steps or _theory_of(places, found, number, drawn)
     if not drawn:
         return None
-    of = results["question"].get("of") or found_measure(cells, where)
+    of = results.question.of or found_measure(cells, where)
     return LineChart(
         "rates",
         titled(f"How often {of} holds", where, results),
@@ -82,54 +81,54 @@ def _rates(
     )
 
 
-def found_measure(cells: Sequence[Results], where: Where) -> str:
+def found_measure(cells: Sequence[CellResult], where: Where) -> str:
     """The measure of the cells at a point."""
     found = found_at(cells, where)
-    return str(found[0]["estimate"]["of"]) if found else "it"
+    return found[0].estimate.of if found else "it"
 
 
 def _measured(
-    name: str, places: Sequence[float], found: Sequence[Results], scale: Scale, number: int
+    name: str, places: Sequence[float], found: Sequence[CellResult], scale: Scale, number: int
 ) -> Line:
-    estimates = [each["estimate"] for each in found]
+    estimates = [each.estimate for each in found]
     return Line(
         name,
         tuple(places),
-        tuple(scale.of(each["value"]) for each in estimates),
+        tuple(scale.of(each.value) for each in estimates),
         series(number),
-        low=tuple(scale.of(each["low"]) for each in estimates),
-        high=tuple(scale.of(each["high"]) for each in estimates),
+        low=tuple(scale.of(each.low) for each in estimates),
+        high=tuple(scale.of(each.high) for each in estimates),
         notes=tuple(_estimate_note(name, each) for each in found),
     )
 
 
-def _estimate_note(name: str, cell: Results) -> str:
-    estimate = cell["estimate"]
-    axes = ", ".join(f"{axis} {value_words(value)}" for axis, value in cell["axes"].items())
-    ends = f"{_short(estimate['low'])} to {_short(estimate['high'])}"
-    theory = estimate.get("theory")
+def _estimate_note(name: str, cell: CellResult) -> str:
+    estimate = cell.estimate
+    axes = ", ".join(f"{axis} {value_words(value)}" for axis, value in cell.axes.items())
+    ends = f"{_short(estimate.low)} to {_short(estimate.high)}"
+    theory = estimate.theory
     said = "" if theory is None else f"\ntheory {_short(theory)}"
-    value = f"{name}: {_short(estimate['value'])} ({ends})"
-    return f"{value}\n{axes}\n{cell['replications']} replications{said}"
+    value = f"{name}: {_short(estimate.value)} ({ends})"
+    return f"{value}\n{axes}\n{cell.replications} replications{said}"
 
 
 def _short(value: float | None) -> str:
     return "none" if value is None else f"{value:.4g}"
 
 
-def _is_sure(found: Sequence[Results]) -> bool:
+def _is_sure(found: Sequence[CellResult]) -> bool:
     """Whether every prediction of theory is deterministic."""
-    return all(each["estimate"].get("theory") in (None, 0, 1) for each in found)
+    return all(each.estimate.theory in (None, 0, 1) for each in found)
 
 
 def _theory_of(
-    places: Sequence[float], found: Sequence[Results], number: int, drawn: Sequence[Line]
+    places: Sequence[float], found: Sequence[CellResult], number: int, drawn: Sequence[Line]
 ) -> list[Line]:
     """The rates that theory predicts, if any."""
     known = [
-        (place, each["estimate"]["theory"])
+        (place, each.estimate.theory)
         for place, each in zip(places, found, strict=True)
-        if each["estimate"].get("theory") is not None
+        if each.estimate.theory is not None
     ]
     if not known:
         return []
@@ -138,43 +137,40 @@ def _theory_of(
 
 
 def _theory_step(
-    results: Results, where: Where, share: bool, number: int, drawn: Sequence[Line]
+    results: StudyFacts, where: Where, share: bool, number: int, drawn: Sequence[Line]
 ) -> list[Line]:
     """A line at the predicted threshold, between the last tolerated number and the next."""
     lines = []
-    for each in found_at(results["thresholds"], where):
-        size = each.get("hospitals") or each["axes"].get(HOSPITALS)
-        if each["theory"] is None or (share and not size):
+    for each in found_at(results.thresholds, where):
+        size = each.hospitals or _size(each)
+        if each.theory is None or (share and not size):
             continue
-        x = (each["theory"] + 0.5) / (size if share else 1)
+        x = (each.theory + 0.5) / (size if share and size else 1)
         lines.append(Line(theory_name(drawn), (x, x), (0.0, 1.0), series(number), "theory"))
     return lines[:1]
 
 
-def _size(cell: Results, results: Results) -> int | None:
-    """The number of hospitals in a cell; None if the results do not record it."""
-    count = cell["axes"].get(HOSPITALS)
-    if isinstance(count, int) and count > 0:
-        return count
-    found = results.get("hospitals")
-    return found if isinstance(found, int) and found > 0 else None
+def _size(cell: CellResult | ThresholdResult) -> int | None:
+    """The number of hospitals in a cell; None if it is not an axis."""
+    count = cell.axes.get(HOSPITALS)
+    return count if isinstance(count, int) and count > 0 else None
 
 
-def _share(cell: Results, results: Results) -> float:
-    return float(cell["axes"][FAULTY]) / (_size(cell, results) or 1)
+def _share(cell: CellResult) -> float:
+    return position(cell, FAULTY) / (_size(cell) or 1)
 
 
-def estimate_parts(results: Results) -> Iterator[Part]:
+def estimate_parts(results: StudyFacts) -> Iterator[Part]:
     """The estimates along the longest numeric axis, with one line per value of another axis.
 
     Cells that have an axis of faulty hospitals are drawn by `rate_parts`.
     """
-    by_faulty = any(is_number(each["axes"].get(FAULTY)) for each in results["cells"])
-    if by_faulty and results["question"]["kind"] in ("rate", "threshold"):
+    by_faulty = any(is_number(each.axes.get(FAULTY)) for each in results.cells)
+    if by_faulty and results.question.kind in ("rate", "threshold"):
         return
     axes = axes_of(results)
     along = along_axis(axes) or (axes[0][0] if axes else None)
-    if along is None or not results["cells"]:
+    if along is None or not results.cells:
         return
     lines = lines_axis(axes, along)
     yield from chosen_by(
@@ -182,12 +178,12 @@ def estimate_parts(results: Results) -> Iterator[Part]:
     )
 
 
-def other_parts(results: Results) -> Iterator[Part]:
+def other_parts(results: StudyFacts) -> Iterator[Part]:
     """Every other measure along the same axis, for the reader to choose."""
     axes = axes_of(results)
     along = along_axis(axes)
     seen = {measure: seen_by(results, measure) for measure in other_measures(results)}
-    if along is None or not seen or results["thresholds"]:
+    if along is None or not seen or results.thresholds:
         return
     lines = lines_axis(axes, along)
     chosen = [("measure", list[Value](seen)), *axes]
@@ -199,22 +195,18 @@ def other_parts(results: Results) -> Iterator[Part]:
     yield from chosen_by("measures", chosen, (along, lines), draw)
 
 
-def _estimates(results: Results, where: Where, along: str, lines: str | None) -> Chart | None:
+def _estimates(results: StudyFacts, where: Where, along: str, lines: str | None) -> Chart | None:
     if not all(map(is_number, values_of(results, along))):
         return _estimate_bars(results, where, along, lines)
     drawn: list[Line] = []
     scale = None
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        found = [
-            each
-            for each in found_at(results["cells"], point)
-            if each["estimate"]["value"] is not None
-        ]
+        found = [each for each in found_at(results.cells, point) if each.estimate.value is not None]
         if not found:
             continue
-        scale = scale or scale_of(found[0]["estimate"]["of"], results["question"]["kind"])
-        places = [each["axes"][along] for each in found]
+        scale = scale or scale_of(found[0].estimate.of, results.question.kind)
+        places = [position(each, along) for each in found]
         name = line_name(lines, value) or "measured"
         drawn.append(_measured(name, places, found, scale, number))
         drawn += _theory_of(places, found, number, drawn)
@@ -230,35 +222,35 @@ def _estimates(results: Results, where: Where, along: str, lines: str | None) ->
     )
 
 
-def _are_counts(results: Results, along: str) -> bool:
+def _are_counts(results: StudyFacts, along: str) -> bool:
     """Whether an axis has only integers, and few enough for a tick at each."""
     return all(isinstance(each, int) and each < _COUNT_MAX for each in values_of(results, along))
 
 
-def _estimate_bars(results: Results, where: Where, along: str, lines: str | None) -> Chart | None:
+def _estimate_bars(
+    results: StudyFacts, where: Where, along: str, lines: str | None
+) -> Chart | None:
     """The estimates as bars, for an axis of unordered names."""
     categories = values_of(results, along)
     drawn: list[Bars] = []
     scale = None
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        by_place = {
-            value_words(each["axes"][along]): each for each in found_at(results["cells"], point)
-        }
+        by_place = {value_words(each.axes[along]): each for each in found_at(results.cells, point)}
         found = [by_place.get(value_words(each)) for each in categories]
-        known = [each["estimate"] for each in found if each is not None]
+        known = [each.estimate for each in found if each is not None]
         if not known:
             continue
-        scale = scale or scale_of(known[0]["of"], results["question"]["kind"])
+        scale = scale or scale_of(known[0].of, results.question.kind)
         name = line_name(lines, value) or "measured"
         drawn.append(
             Bars(
                 name,
-                _ends(found, "value", scale),
+                tuple(None if each is None else scale.of(each.estimate.value) for each in found),
                 series(number),
                 tuple("" if each is None else _estimate_note(name, each) for each in found),
-                _ends(found, "low", scale),
-                _ends(found, "high", scale),
+                tuple(None if each is None else scale.of(each.estimate.low) for each in found),
+                tuple(None if each is None else scale.of(each.estimate.high) for each in found),
             )
         )
     if scale is None:
@@ -275,22 +267,17 @@ def _estimate_bars(results: Results, where: Where, along: str, lines: str | None
     )
 
 
-def _ends(found: Sequence[Results | None], end: str, scale: Scale) -> tuple[float | None, ...]:
-    return tuple(None if each is None else scale.of(each["estimate"][end]) for each in found)
+def _about(results: StudyFacts) -> str:
+    question = results.question
+    meaning = meaning_of(question.of)
+    return f"{meaning}Intervals have {percent_of_one(question.confidence, 0)} confidence."
 
 
-def _about(results: Results) -> str:
-    question = results["question"]
-    meaning = meaning_of(question.get("of"))
-    return f"{meaning}Intervals have {percent_of_one(question['confidence'], 0)} confidence."
-
-
-def _asked(results: Results) -> str:
-    question = results["question"]
-    of = words_of(question.get("of"))
-    match question["kind"]:
-        case "quantile":
-            share = question["quantile"]
+def _asked(results: StudyFacts) -> str:
+    question = results.question
+    of = words_of(question.of)
+    match question.kind:
+        case "quantile" if (share := question.quantile) is not None:
             return (
                 f"Median of {of}"
                 if share == 0.5
@@ -302,11 +289,11 @@ def _asked(results: Results) -> str:
             return f"Rate of {of}"
 
 
-def heat_map_parts(results: Results) -> Iterator[Part]:
+def heat_map_parts(results: StudyFacts) -> Iterator[Part]:
     """The estimate over two axes at once, if two axes have several values."""
     axes = axes_of(results)
     several = [name for name, values in axes if len(values) > 1]
-    if len(several) < 2 or results["question"]["kind"] == "threshold":
+    if len(several) < 2 or results.question.kind == "threshold":
         return
     along = along_axis([each for each in axes if each[0] in several]) or several[0]
     along = FAULTY if FAULTY in several else along
@@ -316,14 +303,14 @@ def heat_map_parts(results: Results) -> Iterator[Part]:
     )
 
 
-def _heat_map(results: Results, where: Where, along: str, down: str) -> Chart | None:
-    found = found_at(results["cells"], where)
+def _heat_map(results: StudyFacts, where: Where, along: str, down: str) -> Chart | None:
+    found = found_at(results.cells, where)
     if not found:
         return None
-    scale = scale_of(found[0]["estimate"]["of"], results["question"]["kind"])
+    scale = scale_of(found[0].estimate.of, results.question.kind)
     columns, rows = values_of(results, along), values_of(results, down)
     by_point = {
-        (value_words(each["axes"].get(down)), value_words(each["axes"].get(along))): each
+        (value_words(each.axes.get(down)), value_words(each.axes.get(along))): each
         for each in found
     }
     values: list[tuple[float | None, ...]] = []
@@ -331,9 +318,9 @@ def _heat_map(results: Results, where: Where, along: str, down: str) -> Chart | 
     marks: list[tuple[str, ...]] = []
     for row in rows:
         cells = [by_point.get((value_words(row), value_words(column))) for column in columns]
-        values.append(tuple(scale.of(c["estimate"]["value"]) if c else None for c in cells))
+        values.append(tuple(scale.of(c.estimate.value) if c else None for c in cells))
         notes.append(tuple(_estimate_note(value_words(row), c) if c else "" for c in cells))
-        marks.append(tuple(scale.words(c["estimate"]["value"]) if c else "" for c in cells))
+        marks.append(tuple(scale.words(c.estimate.value) if c else "" for c in cells))
     unit = (
         ChartAxis(scale.axis.title, scale.axis.low, min(scale.axis.high or 1.0, 1.0))
         if (scale.axis.low is not None)

@@ -1,11 +1,10 @@
 """The display units of a study's measures: shares, milliseconds, kilobytes."""
 
-from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
 
 from tclearn.formatting.humanize import percent_of_one
 from tclearn.studies.measures import MEASURES
+from tclearn.studies.results_schema import StudyFacts
 
 from .chart import ChartAxis
 
@@ -61,56 +60,23 @@ def meaning_of(measure: str | None) -> str:
     return "" if known is None else f"{known.meaning[:1].upper()}{known.meaning[1:]}. "
 
 
-def other_measures(results: Mapping[str, Any]) -> list[str]:
+def other_measures(results: StudyFacts) -> list[str]:
     """The measures that differ between cells, other than that of the question."""
-    cells = results["cells"]
-    found = []
-    for name in MEASURES:
-        if name == results["question"].get("of"):
-            continue
-        values = {_value(cell["measures"][name]) for cell in cells if name in cell["measures"]}
-        if len(values - {None}) > 1:
-            found.append(name)
-    return found
+
+    def differs(name: str) -> bool:
+        cells = (cell for cell in results.cells if name in cell.measures)
+        return len({cell.estimate_measure(name).value for cell in cells} - {None}) > 1
+
+    return [name for name in MEASURES if name != results.question.of and differs(name)]
 
 
-def seen_by(results: Mapping[str, Any], measure: str) -> Mapping[str, Any]:
+def seen_by(results: StudyFacts, measure: str) -> StudyFacts:
     """The same results, as if the question were the mean or rate of another measure."""
     kind = "rate" if MEASURES[measure].kind == "status" else "mean"
+    question = results.question.model_copy(update={"kind": kind, "of": measure})
     cells = [
-        {
-            **cell,
-            "estimate": {
-                "of": measure,
-                "value": _value(cell["measures"][measure]),
-                "low": cell["measures"][measure].get("low"),
-                "high": cell["measures"][measure].get("high"),
-            },
-        }
-        for cell in results["cells"]
-        if measure in cell["measures"]
+        cell.model_copy(update={"estimate": cell.estimate_measure(measure)})
+        for cell in results.cells
+        if measure in cell.measures
     ]
-    return {
-        **results,
-        "question": {**results["question"], "kind": kind, "of": measure},
-        "cells": cells,
-    }
-
-
-def _value(found: Mapping[str, float | None]) -> float | None:
-    """The mean of a number, or the rate at which a status holds."""
-    if "mean" in found:
-        return found["mean"]
-    counts = [found.get(status) or 0 for status in ("held", "violated", "undecided")]
-    return counts[0] / sum(counts) if sum(counts) else None
-
-
-def estimate_words(estimate: Mapping[str, Any], scale: Scale) -> tuple[str, str, str]:
-    """Value, interval and theory of an estimate, as a table shows them."""
-    low, high = estimate["low"], estimate["high"]
-    ends = "-" if low is None and high is None else f"{_end(scale, low)} to {_end(scale, high)}"
-    return scale.words(estimate["value"]), ends, scale.words(estimate.get("theory"))
-
-
-def _end(scale: Scale, value: float | None) -> str:
-    return "no end" if value is None else scale.words(value)
+    return results.model_copy(update={"question": question, "cells": cells})

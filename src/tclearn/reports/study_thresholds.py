@@ -1,8 +1,10 @@
 """Charts of the thresholds of a study: measured, and computed from the quorum sets."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 from tclearn.formatting.humanize import percent_of_one
+from tclearn.studies.results_schema import StudyFacts, StudyThresholds, ThresholdResult
 
 from .chart import BarChart, Bars, Chart, ChartAxis, Line, LineChart
 from .page_parts import Part
@@ -10,21 +12,30 @@ from .palette import series
 from .study_axes import (
     FAULTY,
     HOSPITALS,
-    Results,
     Where,
     axes_of,
     chosen_by,
     found_at,
     is_number,
     line_name,
+    position,
     titled,
     value_words,
     values_of,
 )
 
 
-def threshold_parts(results: Results) -> Iterator[Part]:
-    """Located thresholds against the number of hospitals, or side by side."""
+def threshold_parts(results: StudyFacts | Mapping[str, Any]) -> Iterator[Part]:
+    """Located thresholds against the number of hospitals, or side by side.
+
+    Args:
+        results: The results of a study, or the content of ``results.json``; cells are not needed.
+    """
+    fields = dict(results)  # a model yields its fields
+    return _draw_thresholds(StudyThresholds.model_validate(fields, strict=False))
+
+
+def _draw_thresholds(results: StudyThresholds) -> Iterator[Part]:
     axes = [each for each in axes_of(results) if each[0] != FAULTY]
     counts = next((values for name, values in axes if name == HOSPITALS), [])
     if len(counts) > 1 and all(map(is_number, counts)):
@@ -41,22 +52,22 @@ def threshold_parts(results: Results) -> Iterator[Part]:
             yield chart
 
 
-def _threshold_lines(results: Results, where: Where, lines: str | None) -> Chart | None:
+def _threshold_lines(results: StudyThresholds, where: Where, lines: str | None) -> Chart | None:
     drawn: list[Line] = []
     count = len(values_of(results, lines))
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
         found = sorted(
-            found_at(results["thresholds"], point), key=lambda each: each["axes"][HOSPITALS]
+            found_at(results.thresholds, point), key=lambda each: position(each, HOSPITALS)
         )
-        located = [each for each in found if each["located"] is not None]
-        theory = [each for each in found if each["theory"] is not None]
+        located = [each for each in found if each.located is not None]
+        theory = [each for each in found if each.theory is not None]
         name = line_name(lines, value) or "located"
         drawn.append(
             Line(
                 name,
-                tuple(each["axes"][HOSPITALS] for each in located),
-                tuple(each["located"] / each["axes"][HOSPITALS] for each in located),
+                tuple(position(each, HOSPITALS) for each in located),
+                tuple((each.located or 0) / position(each, HOSPITALS) for each in located),
                 series(number),
                 "points",
                 notes=tuple(_threshold_note(each, name) for each in located),
@@ -66,8 +77,8 @@ def _threshold_lines(results: Results, where: Where, lines: str | None) -> Chart
         drawn.append(
             Line(
                 theory_name(drawn),
-                tuple(each["axes"][HOSPITALS] for each in theory),
-                tuple(each["theory"] / each["axes"][HOSPITALS] for each in theory),
+                tuple(position(each, HOSPITALS) for each in theory),
+                tuple((each.theory or 0) / position(each, HOSPITALS) for each in theory),
                 series(number),
                 "theory",
             )
@@ -88,21 +99,21 @@ def _threshold_lines(results: Results, where: Where, lines: str | None) -> Chart
     )
 
 
-def _threshold_note(found: Results, name: str) -> str:
-    size = found["axes"].get(HOSPITALS, "")
-    theory = "no prediction" if found["theory"] is None else f"theory: {found['theory']}"
+def _threshold_note(found: ThresholdResult, name: str) -> str:
+    size = found.axes.get(HOSPITALS, "")
+    theory = "no prediction" if found.theory is None else f"theory: {found.theory}"
     confidence = (
-        f"{percent_of_one(found['confidence'], 0)} confidence, {found['replications']} replications"
+        f"{percent_of_one(found.confidence, 0)} confidence, {found.replications} replications"
     )
-    held = found.get("provisional") or f"holds with {found['located']}, not with more"
+    held = found.provisional or f"holds with {found.located}, not with more"
     return f"{name}, {size} hospitals\n{held}\n{theory}\n{confidence}"
 
 
-def _threshold_bars(results: Results) -> Chart | None:
-    found = results["thresholds"]
+def _threshold_bars(results: StudyThresholds) -> Chart | None:
+    found = results.thresholds
     several = [name for name, values in axes_of(results) if len(values) > 1 and name != FAULTY]
     names = tuple(
-        ", ".join(value_words(each["axes"].get(name)) for name in several) or str(results["study"])
+        ", ".join(value_words(each.axes.get(name)) for name in several) or results.study
         for each in found
     )
     return BarChart(
@@ -113,8 +124,8 @@ def _threshold_bars(results: Results) -> Chart | None:
         ChartAxis("greatest tolerated number", whole=True),
         names,
         (
-            Bars("located", tuple(each["located"] for each in found), "series-1"),
-            Bars("theory", tuple(each["theory"] for each in found), "faint"),
+            Bars("located", tuple(each.located for each in found), "series-1"),
+            Bars("theory", tuple(each.theory for each in found), "faint"),
         ),
         lying=True,
     )

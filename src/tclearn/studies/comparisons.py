@@ -6,11 +6,12 @@ Replication i has the same seed in every cell, so a difference by seed cancels t
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from statistics import fmean
-from typing import Any, TypeAlias
+from typing import TypeAlias
 
 from .claims import Label
 from .estimates import Rows, difference, mean_of
 from .family import Cell
+from .results_schema import WorstCell
 from .statistics import Interval
 
 _Place: TypeAlias = frozenset[tuple[str, str]]
@@ -36,7 +37,7 @@ class Comparisons:
         one, other = self._cells[_place(first)], self._cells[_place(second)]
         return difference(of, one, self._rows_of(one), self._rows_of(other))[1]
 
-    def worst(self, axis: str) -> list[dict[str, Any]]:
+    def worst(self, axis: str) -> list[WorstCell]:
         """The cell with the lowest mean along an axis, for all values of the others; best first.
 
         The minimum of noisy means is biased downwards. The cell is therefore chosen on the even
@@ -46,14 +47,22 @@ class Comparisons:
         for cell in self._cells.values():
             if choosing := self._values(cell)[::2]:
                 groups[_place({**cell.axes, axis: ""})].append((fmean(choosing), cell))
-        found = []
+        worst: list[WorstCell] = []
         for group in groups.values():
             _, cell = min(group, key=lambda each: each[0])
             values, of = self._values(cell), cell.question.of
             held_out = values[1::2] or values
-            told = {"axes": dict(cell.axes), "of": of, **mean_of(of, cell, held_out)}
-            found.append({**told, "theory": None, "replications": len(held_out)})
-        return sorted(found, key=lambda each: -each["value"])
+            mean = mean_of(of, cell, held_out)
+            worst.append(
+                {
+                    "axes": dict(cell.axes),
+                    "of": of,
+                    **mean,
+                    "theory": None,
+                    "replications": len(held_out),
+                }
+            )
+        return sorted(worst, key=lambda each: -(each["value"] or 0))
 
     def _values(self, cell: Cell) -> list[float]:
         values = (row[cell.question.of] for row in self._rows_of(cell))

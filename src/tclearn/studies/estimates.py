@@ -1,7 +1,7 @@
 """Estimates with intervals, and a summary of each measure, from a cell's replications."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from math import inf, isfinite
 from statistics import fmean
 from typing import Any
@@ -10,6 +10,7 @@ from tclearn.config.units import PPM
 
 from .family import Cell, Family, Question
 from .measures import MEASURES, SAFETY, upper_bound
+from .results_schema import CellEstimate, CellResult, Estimate, MeasureSummary, Violations
 from .schema import PrecisionSection
 from .statistics import (
     Interval,
@@ -28,10 +29,8 @@ Rows = Sequence[Mapping[str, Any]]
 NAMED_MAX = 3
 """The most violations of a cell that are named; the cell has them all."""
 
-_STATUSES = ("held", "violated", "undecided")
 
-
-def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, dict[str, Any]]:
+def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, MeasureSummary]:
     """Return every measure of a cell.
 
     Of a status: its counts, and the interval of how often it is held. Of a number: mean, interval
@@ -40,39 +39,45 @@ def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, dict[s
     A number that is missing in a replication counts in none of them but as infinite in the
     quantiles: what never came is late.
     """
-    found: dict[str, dict[str, Any]] = {}
+    summaries: dict[str, MeasureSummary] = {}
     for name in rows[0] if rows else ():
         if name not in MEASURES:
             continue
         values = [row[name] for row in rows]
         if MEASURES[name].kind == "status":
-            counts = {status: values.count(status) for status in _STATUSES}
-            held = rate_of(name, cell.question, counts["held"], len(values), sequential=sequential)
-            found[name] = {**counts, "low": held.low, "high": held.high}
+            held = values.count("held")
+            interval = rate_of(name, cell.question, held, len(values), sequential=sequential)
+            summaries[name] = {
+                "held": held,
+                "violated": values.count("violated"),
+                "undecided": values.count("undecided"),
+                "low": interval.low,
+                "high": interval.high,
+            }
         else:
-            found[name] = _number(name, cell, values)
-    return found
+            summaries[name] = _number(name, cell, values)
+    return summaries
 
 
-def violations_in(rows: Rows, question: Question) -> dict[str, dict[str, Any]]:
+def violations_in(rows: Rows, question: Question) -> dict[str, Violations]:
     """Of each property of safety that was violated, or that is asked for: how often, and where.
 
     `at_most` is the upper limit of the violation rate (Clopper and Pearson). Without a violation,
     only distinct runs count.
     """
-    found: dict[str, dict[str, Any]] = {}
+    violations: dict[str, Violations] = {}
     for name in rows[0] if rows else ():
         if name in SAFETY:
             violated = [row["replication"] for row in rows if row[name] == "violated"]
             if violated or name == question.of:
                 count = len(rows) if violated else distinct_runs(rows, name)
-                found[name] = {
+                violations[name] = {
                     "count": len(violated),
                     "replications": len(rows),
                     "at_most": highest_rate(len(violated), count, question.confidence),
                     "first": violated[:NAMED_MAX],
                 }
-    return found
+    return violations
 
 
 def distinct_runs(rows: Rows, of: str) -> int:
@@ -91,7 +96,7 @@ def stops_early(family: Family) -> bool:
     return sequential or isinstance(family.replications, PrecisionSection)
 
 
-def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[str, Any]:
+def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellEstimate:
     """Return what the question asks of a cell.
 
     Args:
@@ -112,20 +117,17 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[
             theory = theory_of(cell)
         case "mean":
             numbers = _numbers(row[question.of] for row in rows)
-            return {
-                "of": question.of,
-                **mean_of(question.of, cell, numbers),
-                "theory": theory_of(cell),
-            }
+            mean = mean_of(question.of, cell, numbers)
+            return CellEstimate(of=question.of, **mean, theory=theory_of(cell))
         case "difference":
             value, interval = difference(question.of, cell, rows, others)
         case _:
             ordered = [inf if row[question.of] is None else row[question.of] for row in rows]
             value, interval = quantile_interval(ordered, question.quantile, question.confidence)
-    return {"of": question.of, **_with_interval(value, interval), "theory": theory}
+    return CellEstimate(of=question.of, **_with_interval(value, interval), theory=theory)
 
 
-def mean_of(of: str, cell: Cell, numbers: Sequence[float]) -> dict[str, Any]:
+def mean_of(of: str, cell: Cell, numbers: Sequence[float]) -> Estimate:
     """Return the mean of a measure as `value`, with `low` and `high`."""
     confidence = cell.question.confidence
     interval = mean_interval(numbers, confidence, reuse=_reuse(of, cell), most=upper_bound(of))
@@ -142,7 +144,7 @@ def _reuse(of: str, cell: Cell) -> float:
     return measuring / (PPM - measuring)
 
 
-def _with_interval(value: float | None, interval: Interval | None) -> dict[str, Any]:
+def _with_interval(value: float | None, interval: Interval | None) -> Estimate:
     return {
         "value": _finite(value),
         "low": None if interval is None else _finite(interval.low),
@@ -181,22 +183,23 @@ def rate_of(of: str, question: Question, hits: int, count: int, *, sequential: b
     return rate_interval(hits, count, question.confidence, "wilson")
 
 
-def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> dict[str, Any]:
+def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellResult:
     """Return what is known of a cell; the arguments are those of `estimate`."""
-    result = {
-        "id": cell.id,
-        "axes": dict(cell.axes),
-        "replications": len(rows),
-        "estimate": estimate(cell, family, rows, others),
-        "measures": measures_in(rows, cell, sequential=stops_early(family)),
-        "violations": violations_in(rows, family.question),
-    }
+    result = CellResult(
+        id=cell.id,
+        axes=dict(cell.axes),
+        replications=len(rows),
+        estimate=estimate(cell, family, rows, others),
+        measures=measures_in(rows, cell, sequential=stops_early(family)),
+        violations=violations_in(rows, family.question),
+    )
     if cell.question.kind == "mean" and cell.question.against:
-        result["difference"] = _with_interval(*difference(cell.question.of, cell, rows, others))
+        gap = _with_interval(*difference(cell.question.of, cell, rows, others))
+        return result.model_copy(update={"difference": gap})
     return result
 
 
-def _number(of: str, cell: Cell, values: Sequence[int | float | None]) -> dict[str, Any]:
+def _number(of: str, cell: Cell, values: Sequence[int | float | None]) -> MeasureSummary:
     numbers = _numbers(values)
     mean = mean_of(of, cell, numbers)
     late = sorted(inf if value is None else value for value in values)
@@ -212,7 +215,7 @@ def _number(of: str, cell: Cell, values: Sequence[int | float | None]) -> dict[s
     }
 
 
-def _numbers(values: Any) -> list[int | float]:
+def _numbers(values: Iterable[float | None]) -> list[int | float]:
     return [value for value in values if value is not None]
 
 

@@ -2,14 +2,15 @@
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from math import isclose
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from tclearn.config.units import PPM
 from tclearn.formatting.humanize import percent_of_one, threshold_words
 
 from .axes import matches, named
-from .claims import Bound, Expectation, OtherCells, ThresholdClaim
+from .claims import Bound, Expectation, Label, OtherCells, ThresholdClaim
 from .measures import MEASURES
+from .results_schema import CellEstimate, CellResult, ExpectationResult, StudyFacts, ThresholdResult
 from .statistics import Interval
 
 SHOWN_MAX: Final = 3
@@ -17,22 +18,21 @@ SHOWN_MAX: Final = 3
 
 _UNIT_US: Final = 1_000_000
 
-Results = Mapping[str, Any]
-"""The content of ``results.json``, as far as it is known."""
+_Where = Mapping[str, Label | tuple[Label, ...]]
+"""The values of axes that select cells."""
 
-
-Paired = Callable[[str, Results, Results], Interval | None]
+Paired = Callable[[str, Mapping[str, Label], Mapping[str, Label]], Interval | None]
 """The interval of a paired difference, from a measure and the axes of two cells."""
 
 
 def judged(
-    expected: Sequence[Expectation], results: Results, paired: Paired = lambda *_: None
-) -> list[dict[str, Any]]:
+    expected: Sequence[Expectation], results: StudyFacts, paired: Paired = lambda *_: None
+) -> list[ExpectationResult]:
     """Return what is expected, whether it is met, and what was found."""
     return [_judged(each, results, paired) for each in expected]
 
 
-def _judged(expected: Expectation, results: Results, paired: Paired) -> dict[str, Any]:
+def _judged(expected: Expectation, results: StudyFacts, paired: Paired) -> ExpectationResult:
     if expected.rates is not None:
         sentence, met, found = _of_rates(expected.where, results)
     elif expected.means is not None:
@@ -43,37 +43,34 @@ def _judged(expected: Expectation, results: Results, paired: Paired) -> dict[str
         sentence, met, found = _of_claim(expected.thresholds, results)
     else:
         sentence, met, found = _of_theory({}, results)
-    undecided = {"undecided": True} if met is None else {}
-    return {"expects": sentence, "met": bool(met), "found": found, **undecided}
-
-
-def is_refuted(results: Results) -> bool:
-    """Whether an expectation failed for another reason than an undecided threshold."""
-    return any(not (each["met"] or each.get("undecided")) for each in results["expectations"])
+    if met is None:
+        return ExpectationResult(expects=sentence, met=False, found=found, undecided=True)
+    return ExpectationResult(expects=sentence, met=met, found=found)
 
 
 _Judgement = tuple[str, bool | None, str]
 """The expectation in words, whether it is met (None if undecided), and what was found."""
 
 
-def _of_theory(where: Mapping[str, Any], results: Results) -> _Judgement:
+def _of_theory(where: _Where, results: StudyFacts) -> _Judgement:
     """Every located threshold is the theory's, wherever theory says something."""
     sentence = f"every threshold{_where(where)} matches theory"
-    chosen = [each for each in results["thresholds"] if matches(each["axes"], where)]
-    compared = [each for each in chosen if each["theory_interval"] is not None]
-    apart = [each for each in compared if not each["agrees"]]
+    chosen = [each for each in results.thresholds if matches(each.axes, where)]
+    compared = [each for each in chosen if each.theory_interval is not None]
+    apart = [each for each in compared if not each.agrees]
     if not compared:
         return sentence, False, "theory predicts none of them"
-    if apart and all(each["agrees"] is None for each in apart):
+    if apart and all(each.agrees is None for each in apart):
         return sentence, None, f"{len(apart)} of {len(compared)} undecided, none differs"
-    if apart := [each for each in apart if each["agrees"] is False]:
+    if apart := [each for each in apart if each.agrees is False]:
         shown = [
-            f"{_cell(each)}: {_located(each)}, in theory {threshold_words(each['theory_interval'])}"
+            f"{_cell(each)}: {_located(each)}, in theory {threshold_words(each.theory_interval)}"
             for each in apart[:SHOWN_MAX]
+            if each.theory_interval is not None
         ]
         return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
     found = f"{len(compared)} of {len(compared)} do"
-    if provisional := sum(bool(each.get("provisional")) for each in compared):
+    if provisional := sum(bool(each.provisional) for each in compared):
         found += f", {provisional} of them provisionally"
     silent = len(chosen) - len(compared)
     return sentence, True, f"{found}; {silent} without a prediction" if silent else found
@@ -83,35 +80,37 @@ _DOUBT: Final = 0.01
 """The probability that correct rates are refused in any cell (union bound)."""
 
 
-def _of_rates(where: Mapping[str, Any], results: Results) -> _Judgement:
+def _of_rates(where: _Where, results: StudyFacts) -> _Judgement:
     """No observed rate is too unlikely under theory's."""
     return _of_estimates(
         "rate", where, results, lambda cell, count: _chance(cell) >= _DOUBT / count
     )
 
 
-def _of_means(where: Mapping[str, Any], results: Results) -> _Judgement:
-    def fits(cell: Results, _: int) -> bool:
-        found = cell["estimate"]
-        complete = cell["measures"][found["of"]]["count"] == cell["replications"]
-        return bool(complete) and isclose(found["value"], found["theory"], abs_tol=1e-9)
+def _of_means(where: _Where, results: StudyFacts) -> _Judgement:
+    def fits(cell: CellResult, _: int) -> bool:
+        mean, theory = cell.estimate.value, cell.estimate.theory
+        if mean is None or theory is None:
+            return False
+        complete = cell.measures[cell.estimate.of]["count"] == cell.replications
+        return complete and isclose(mean, theory, abs_tol=1e-9)
 
     return _of_estimates("mean", where, results, fits)
 
 
 def _of_estimates(
-    what: str, where: Mapping[str, Any], results: Results, fits: Callable[[Results, int], bool]
+    what: str, where: _Where, results: StudyFacts, fits: Callable[[CellResult, int], bool]
 ) -> _Judgement:
     """Compare cells with theory; `fits` takes a cell, and how many are compared."""
     sentence = f"every {what}{_where(where)} matches theory"
-    chosen = [each for each in results["cells"] if matches(each["axes"], where)]
-    compared = [each for each in chosen if each["estimate"]["theory"] is not None]
+    chosen = [each for each in results.cells if matches(each.axes, where)]
+    compared = [each for each in chosen if each.estimate.theory is not None]
     if not compared:
         return sentence, False, "theory predicts none of them"
-    apart = [(_cell(each), each["estimate"]) for each in compared if not fits(each, len(compared))]
+    apart = [(_cell(each), each.estimate) for each in compared if not fits(each, len(compared))]
     if apart:
         shown = [
-            f"{cell}: {_value(it['value'], it['of'])}, in theory {_value(it['theory'], it['of'])}"
+            f"{cell}: {_value(it.value, it.of)}, in theory {_value(it.theory, it.of)}"
             for cell, it in apart[:SHOWN_MAX]
         ]
         return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
@@ -120,38 +119,36 @@ def _of_estimates(
     return sentence, True, f"{found}; {silent} without a prediction" if silent else found
 
 
-def _chance(cell: Results) -> float:
+def _chance(cell: CellResult) -> float:
     """How likely replications are as far from theory's rate as these (exact test, two-sided)."""
     from scipy.stats import binomtest
 
-    count, rate = cell["replications"], cell["estimate"]["theory"]
-    hits = round(cell["estimate"]["value"] * count)
+    count, rate = cell.replications, cell.estimate.theory or 0
+    hits = round((cell.estimate.value or 0) * count)
     if rate <= 0 or rate >= 1:
         return float(hits == round(rate * count))
     return float(binomtest(hits, count, rate).pvalue)
 
 
-def _of_claim(claim: ThresholdClaim, results: Results) -> _Judgement:
+def _of_claim(claim: ThresholdClaim, results: StudyFacts) -> _Judgement:
     if claim.located == "theory":
         return _of_theory(claim.where, results)
-    chosen = [each for each in results["thresholds"] if matches(each["axes"], claim.where)]
+    chosen = [each for each in results.thresholds if matches(each.axes, claim.where)]
     wanted, holds = _claimed(claim)
     sentence = f"thresholds{_where(claim.where)}: {wanted}"
-    apart = [each for each in chosen if not (each["decided"] and holds(*each["interval"]))]
+    apart = [each for each in chosen if not (each.decided and holds(each.held, each.broken))]
     if not chosen:
         return sentence, True, "there is none in this study"
     if apart:
         shown = [f"{_cell(each)}: {_located(each)}" for each in apart[:SHOWN_MAX]]
-        met = (
-            False if any(each["decided"] or _breaks_below(claim, each) for each in apart) else None
-        )
+        met = False if any(each.decided or _breaks_below(claim, each) for each in apart) else None
         return sentence, met, f"{len(apart)} of {len(chosen)} not: {_more(shown, apart)}"
     return sentence, True, _all([f"{_cell(each)}: {_located(each)}" for each in chosen])
 
 
-def _breaks_below(claim: ThresholdClaim, threshold: Results) -> bool:
+def _breaks_below(claim: ThresholdClaim, threshold: ThresholdResult) -> bool:
     """Whether the property broke with a number that the claim says it tolerates."""
-    broken = threshold["interval"][1]
+    broken = threshold.broken
     least = claim.located if isinstance(claim.located, int) else claim.at_least
     if broken is None or claim.located == "never":
         return broken is not None
@@ -177,9 +174,9 @@ def _claimed(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, int | No
     return " and ".join(words), lambda held, broken: all(test(held, broken) for test in tests)
 
 
-def _of_cells(expected: Expectation, results: Results, paired: Paired) -> _Judgement:
-    chosen = [each for each in results["cells"] if matches(each["axes"], expected.where)]
-    of = expected.of or results["question"]["of"] or "the measure"
+def _of_cells(expected: Expectation, results: StudyFacts, paired: Paired) -> _Judgement:
+    chosen = [each for each in results.cells if matches(each.axes, expected.where)]
+    of = expected.of or results.question.of or "the measure"
     rests = f" ({expected.based_on}s)"
     tests: list[tuple[str, Iterator[tuple[bool | None, str]]]] = []
     if expected.at_least is not None:
@@ -208,22 +205,23 @@ def _of_cells(expected: Expectation, results: Results, paired: Paired) -> _Judge
 
 
 def _bounded(
-    expected: Expectation, results: Results, chosen: Sequence[Results], side: str
+    expected: Expectation, results: StudyFacts, chosen: Sequence[CellResult], side: str
 ) -> Iterator[tuple[bool, str]]:
     for cell in chosen:
         found = _estimate(cell, expected.of, results)
-        end = found["value"] if expected.based_on == "estimate" else found[side]
+        limit = found.low if side == "low" else found.high
+        end = found.value if expected.based_on == "estimate" else limit
         if side == "low":
-            met = end is not None and end >= _scaled(expected.at_least, found["of"])
+            met = end is not None and end >= _scaled(expected.at_least, found.of)
         else:
-            met = end is not None and end <= _scaled(expected.at_most, found["of"])
+            met = end is not None and end <= _scaled(expected.at_most, found.of)
         yield met, f"{_cell(cell)}: {_words(found, expected.based_on)}"
 
 
 def _compared(
     expected: Expectation,
-    results: Results,
-    chosen: Sequence[Results],
+    results: StudyFacts,
+    chosen: Sequence[CellResult],
     other: OtherCells,
     side: Literal["less", "more"],
     paired: Paired,
@@ -231,48 +229,39 @@ def _compared(
     """Compare each cell with those that differ from it as said, and in nothing else."""
     for cell in chosen:
         mine = _estimate(cell, expected.of, results)
-        for against in results["cells"]:
-            rest = {k: v for k, v in cell["axes"].items() if k not in other.where}
-            if against is cell or not matches(against["axes"], {**rest, **other.where}):
+        for against in results.cells:
+            rest = {k: v for k, v in cell.axes.items() if k not in other.where}
+            if against is cell or not matches(against.axes, {**rest, **other.where}):
                 continue
             theirs = _estimate(against, other.of or expected.of, results)
             less, more = (mine, theirs) if side == "less" else (theirs, mine)
-            exact, of = expected.based_on == "estimate", mine["of"]
-            means = results["question"].get("kind") == "mean" and of == theirs["of"]
-            if means and not exact and (gap := paired(of, cell["axes"], against["axes"])):
+            exact, of = expected.based_on == "estimate", mine.of
+            means = results.question.kind == "mean" and of == theirs.of
+            if means and not exact and (gap := paired(of, cell.axes, against.axes)):
                 least = -gap.high if side == "less" else gap.low
                 words = f"paired difference {_value(gap.low, of)} to {_value(gap.high, of)}"
                 yield least > 0 and least >= _scaled(expected.by, of), f"{_cell(cell)}: {words}"
                 continue
-            high, low = (less["value"], more["value"]) if exact else (less["high"], more["low"])
+            high, low = (less.value, more.value) if exact else (less.high, more.low)
             met = (
                 high is not None
                 and low is not None
                 and high < low
-                and low - high >= _scaled(expected.by, mine["of"])
+                and low - high >= _scaled(expected.by, mine.of)
             )
             words = f"{_words(mine, expected.based_on)} against {_words(theirs, expected.based_on)}"
             yield met, f"{_cell(cell)}: {words}"
 
 
-def _estimate(cell: Results, of: str | None, results: Results) -> dict[str, Any]:
+def _estimate(cell: CellResult, of: str | None, results: StudyFacts) -> CellEstimate:
     """A measure of a cell, with its interval: as asked, else the rate of held or the mean."""
-    estimate: dict[str, Any] = cell["estimate"]
-    if of is None or (of == estimate["of"] and MEASURES[of].kind == "number"):
-        return estimate
-    found = cell["measures"].get(of)
-    if found is None:
-        return {"of": of, "value": None, "low": None, "high": None}
-    if "mean" in found:
-        return {"of": of, "value": found["mean"], "low": found["low"], "high": found["high"]}
-    if of == estimate["of"] and results["question"]["is"] == "held":
-        return estimate
-    count = found["held"] + found["violated"] + found["undecided"]
-    value = found["held"] / count if count else None
-    return {"of": of, "value": value, "low": found["low"], "high": found["high"]}
+    if of is None:
+        return cell.estimate
+    is_as_asked = MEASURES[of].kind == "number" or results.question.status == "held"
+    return cell.estimate if of == cell.estimate.of and is_as_asked else cell.estimate_measure(of)
 
 
-def _where(where: Mapping[str, Any]) -> str:
+def _where(where: _Where) -> str:
     if not where:
         return ""
     words = {
@@ -282,14 +271,14 @@ def _where(where: Mapping[str, Any]) -> str:
     return f" with {named(words)}"
 
 
-def _cell(result: Results) -> str:
-    return named(result["axes"]) or "the cell"
+def _cell(result: CellResult | ThresholdResult) -> str:
+    return named(result.axes) or "the cell"
 
 
-def _located(threshold: Results) -> str:
-    if not threshold["decided"]:
-        return str(threshold["note"])
-    return threshold_words(threshold["interval"], provisional=bool(threshold.get("provisional")))
+def _located(threshold: ThresholdResult) -> str:
+    if not threshold.decided:
+        return threshold.note
+    return threshold_words(threshold.interval, provisional=bool(threshold.provisional))
 
 
 def _scaled(bound: Bound | None, of: str) -> float:
@@ -299,13 +288,13 @@ def _scaled(bound: Bound | None, of: str) -> float:
     return (bound or 0.0) * (PPM if in_ppm else 1)
 
 
-def _words(found: Mapping[str, Any], based_on: str) -> str:
-    of = found["of"]
-    if based_on == "estimate" or found["value"] is None:
-        return _value(found["value"], of)
-    if found["low"] is None and found["high"] is None:
-        return f"{_value(found['value'], of)}, without an interval (too few different values)"
-    return f"{_value(found['low'], of)} to {_value(found['high'], of)}"
+def _words(found: CellEstimate, based_on: str) -> str:
+    of = found.of
+    if based_on == "estimate" or found.value is None:
+        return _value(found.value, of)
+    if found.low is None and found.high is None:
+        return f"{_value(found.value, of)}, without an interval (too few different values)"
+    return f"{_value(found.low, of)} to {_value(found.high, of)}"
 
 
 def _value(value: Bound | None, of: str | None) -> str:

@@ -9,7 +9,6 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from tclearn.simulation.adversaries import expanded
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
@@ -19,6 +18,7 @@ from .cell import scenario_of
 from .estimates import Rows
 from .family import Cell
 from .measures import SAFETY
+from .results_schema import ExpectationResult
 from .task import Task
 
 
@@ -47,19 +47,19 @@ def breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
                     yield Breach(of, cell.id, row["replication"], liars)
 
 
-def unmet(found: Sequence[Breach]) -> Iterator[dict[str, Any]]:
+def unmet(found: Sequence[Breach]) -> Iterator[ExpectationResult]:
     """Yield an unmet expectation for each property that was breached."""
     for of in sorted({each.of for each in found}):
         runs = [each for each in found if each.of == of]
         first = runs[0]
-        yield {
-            "expects": "evidence never convicts an honest hospital"
+        yield ExpectationResult(
+            expects="evidence never convicts an honest hospital"
             if of == "accountability"
             else f"{of} holds within the fault bound",
-            "met": False,
-            "found": f"violated in {len(runs)} of the runs, first with {first.liars} Byzantine: "
+            met=False,
+            found=f"violated in {len(runs)} of the runs, first with {first.liars} Byzantine: "
             f"--show {first.cell} {first.replication}",
-        }
+        )
 
 
 def _liar_count(task: Task, seed: int) -> int:

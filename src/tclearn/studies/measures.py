@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from tclearn.config.units import PPM
 from tclearn.ledger.wire import Purpose
@@ -190,16 +190,6 @@ BESIDE: Final[Mapping[str, Mapping[str, str]]] = MappingProxyType(
 
 SAFETY: Final = frozenset({"agreement", "validity", "consistency", "accountability", "chain"})
 """Properties that one violation breaks, however rare: no rate is low enough."""
-
-
-def baselines_in(results: Mapping[str, Any]) -> Mapping[str, str]:
-    """The part of `BESIDE` that the results of a study have; older ones lack a baseline."""
-    beside = BESIDE.get(results["question"].get("of"), {})
-    return {
-        of: heading
-        for of, heading in beside.items()
-        if all(of in cell["measures"] for cell in results["cells"])
-    }
 
 
 def upper_bound(of: str) -> float | None:

@@ -12,8 +12,7 @@ from tclearn.formatting.parts import Part
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 
-from .findings import is_refuted
-from .results_schema import StudyFacts, facts_of
+from .results_schema import CellResult, StudyFacts, facts_of
 from .store import CELLS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
 from .tables import result_parts
 
@@ -46,22 +45,22 @@ class StudyResults(Displayable):
 
     def parts(self) -> Iterator[Part]:
         """Yield what ``tclearn study`` prints."""
-        return result_parts(self.summary, self.path)
+        return result_parts(self.facts, self.path)
 
     @property
     def decided(self) -> bool:
         """Whether the replications sufficed to decide every threshold."""
-        return all(each["decided"] for each in self.summary["thresholds"])
+        return all(each.decided for each in self.facts.thresholds)
 
     @property
     def refuted(self) -> bool:
         """Whether an expectation failed for another reason than an undecided threshold."""
-        return is_refuted(self.summary)
+        return self.facts.refuted
 
     @property
     def as_expected(self) -> bool:
         """Whether everything came out that the author expects."""
-        return bool(self.summary["as_expected"])
+        return self.facts.as_expected
 
     @property
     def cells(self) -> "pd.DataFrame":
@@ -72,11 +71,15 @@ class StudyResults(Displayable):
         and so on, or ``<measure>.held`` and so on.
         """
         rows = []
-        for cell in self.summary["cells"]:
-            row = {"cell": cell["id"], **cell["axes"], "replications": cell["replications"]}
-            row |= cell["estimate"]
-            row |= {f"difference.{key}": each for key, each in cell.get("difference", {}).items()}
-            for name, values in cell["measures"].items():
+        for cell in self.facts.cells:
+            row: dict[str, object] = {
+                "cell": cell.id,
+                **cell.axes,
+                "replications": cell.replications,
+            }
+            row |= cell.estimate.to_json()
+            row |= {f"difference.{key}": each for key, each in (cell.difference or {}).items()}
+            for name, values in cell.measures.items():
                 row |= {f"{name}.{key}": value for key, value in values.items()}
             rows.append(row)
         return _frame(rows)
@@ -91,10 +94,9 @@ class StudyResults(Displayable):
         ``replications``.
         """
         rows = []
-        for each in self.summary["thresholds"]:
-            rest = {key: each[key] for key in each if key not in _NOT_FLAT}
-            held, broken = each["interval"]
-            rows.append({**each["axes"], **rest, "held": held, "broken": broken})
+        for each in self.facts.thresholds:
+            rest = {key: value for key, value in each.to_json().items() if key not in _NOT_FLAT}
+            rows.append({**each.axes, **rest, "held": each.held, "broken": each.broken})
         table = _frame(rows)
         for column in _WHOLE & set(table.columns):
             table[column] = table[column].astype("Int64")
@@ -107,11 +109,7 @@ class StudyResults(Displayable):
         Its axes, ``faulty``, in how many of the ``replications`` it ``held``, ``low``, ``high``.
         """
         return _frame(
-            [
-                {**each["axes"], **probe}
-                for each in self.summary["thresholds"]
-                for probe in each["probes"]
-            ]
+            [{**each.axes, **probe} for each in self.facts.thresholds for probe in each.probes]
         )
 
     @property
@@ -124,7 +122,7 @@ class StudyResults(Displayable):
             ReportError: A cell is missing or damaged.
         """
         if self._replications is None:
-            rows = [row for cell in self.summary["cells"] for row in self._rows(cell)]
+            rows = [row for cell in self.facts.cells for row in self._rows(cell)]
             self._replications = _frame(rows)
         return self._replications
 
@@ -135,8 +133,8 @@ class StudyResults(Displayable):
         warn(message, DeprecationWarning, stacklevel=2)
         return self.replications.rename(columns={"replication": "replica"})
 
-    def _rows(self, cell: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
-        path = self.path / CELLS_FOLDER / f"{cell['id']}.jsonl"
+    def _rows(self, cell: CellResult) -> Iterator[dict[str, Any]]:
+        path = self.path / CELLS_FOLDER / f"{cell.id}.jsonl"
         try:
             if path.stat().st_size > CELL_SIZE_MAX:
                 raise ReportError(f"{path} is larger than {CELL_SIZE_MAX} bytes")
@@ -146,12 +144,12 @@ class StudyResults(Displayable):
             raise ReportError(f"cannot read {path}: {error.strerror}") from None
         except (ValueError, RecursionError):
             rows = [None]
-        if len(rows) != cell["replications"] or not all(isinstance(row, dict) for row in rows):
+        if len(rows) != cell.replications or not all(isinstance(row, dict) for row in rows):
             raise ReportError(
                 f"{path} is damaged; remove it, and tclearn study --resume repairs it"
             )
         for row in rows:
-            yield {"cell": cell["id"], **cell["axes"], **row}
+            yield {"cell": cell.id, **cell.axes, **row}
 
 
 def _frame(rows: list[dict[str, Any]]) -> "pd.DataFrame":

@@ -1,17 +1,46 @@
-"""The results of a study as frozen, typed values: the checked form of ``results.json``."""
+"""The results of a study as frozen, typed values: the checked form of ``results.json``.
+
+Fields stand in the order of the file's keys. A field has a default if some stored results lack its
+key. The innermost records are typed dictionaries, because released programs subscript them.
+"""
 
 from collections.abc import Mapping
-from typing import Annotated, Any
+from typing import Annotated, Any, NotRequired, TypeAlias
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError, model_validator
+from pydantic import (
+    BaseModel,
+    ConfigDict,
+    Field,
+    ValidationError,
+    ValidatorFunctionWrapHandler,
+    WrapValidator,
+    model_validator,
+)
+from typing_extensions import TypedDict  # pydantic refuses that of typing on Python 3.11
 
 from tclearn.simulation.runs.errors import ReportError
 
-_Point = str | int | float | bool
+_Point: TypeAlias = str | int | float | bool
+
+
+def _check_unchanged(number: object, check: ValidatorFunctionWrapHandler) -> object:
+    check(number)
+    return number
+
+
+_Number: TypeAlias = Annotated[float, WrapValidator(_check_unchanged)]
+"""An integer stays an integer, so that the file says 3 messages and not 3.0."""
+
+_Bracket: TypeAlias = Annotated[list[int | None], Field(min_length=2, max_length=2)]
+"""The last tolerated and the first fatal number of faulty hospitals."""
 
 
 class _Shape(BaseModel):
-    model_config = ConfigDict(strict=True, frozen=True, extra="allow")
+    model_config = ConfigDict(strict=True, frozen=True, extra="allow", populate_by_name=True)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the keys that were read or given, as ``results.json`` has them."""
+        return self.model_dump(by_alias=True, exclude_unset=True)
 
 
 class AxisValues(_Shape):
@@ -21,14 +50,49 @@ class AxisValues(_Shape):
     values: list[_Point]
 
 
+class Estimate(TypedDict):
+    """A value with its confidence interval; None where it is unknown or infinite."""
+
+    value: _Number | None
+    low: _Number | None
+    high: _Number | None
+
+
 class CellEstimate(_Shape):
     """The estimate of one measure, with its confidence interval."""
 
     of: str
-    value: float | None
-    low: float | None
-    high: float | None
-    theory: float | None = None
+    value: _Number | None
+    low: _Number | None
+    high: _Number | None
+    theory: _Number | None = None
+
+
+class MeasureSummary(TypedDict, total=False):
+    """A measure in one cell: the counts of a status, or the mean and quantiles of a number."""
+
+    held: int
+    violated: int
+    undecided: int
+    mean: _Number | None
+    low: _Number | None
+    high: _Number | None
+    median: _Number | None
+    p95: _Number | None
+    min: _Number | None
+    max: _Number | None
+    count: int
+
+
+class Violations(TypedDict):
+    """How often a safety property was violated in one cell."""
+
+    count: int
+    replications: int
+    at_most: _Number
+    """The upper confidence limit of the violation rate."""
+    first: list[int]
+    """The first replications that violated it."""
 
 
 class CellResult(_Shape):
@@ -38,7 +102,52 @@ class CellResult(_Shape):
     axes: dict[str, _Point]
     replications: int
     estimate: CellEstimate
-    measures: dict[str, dict[str, float | None]]
+    measures: dict[str, MeasureSummary]
+    violations: dict[str, Violations] = {}
+    difference: Estimate | None = None
+    """The mean minus that of the cell named by the question's `against`, paired by seed."""
+
+    def estimate_measure(self, of: str) -> CellEstimate:
+        """Return the mean of a number, or the rate at which a status holds."""
+        summary = self.measures.get(of, MeasureSummary())
+        held = summary.get("held", 0)
+        count = held + summary.get("violated", 0) + summary.get("undecided", 0)
+        value = held / count if count else summary.get("mean")
+        return CellEstimate(of=of, value=value, low=summary.get("low"), high=summary.get("high"))
+
+
+class WorstCell(TypedDict):
+    """The cell with the lowest mean along one axis, measured on held-out seeds."""
+
+    axes: dict[str, _Point]
+    of: str
+    value: _Number | None
+    low: _Number | None
+    high: _Number | None
+    theory: None
+    replications: int
+
+
+class ProbeResult(TypedDict):
+    """One number of faulty hospitals; the optional keys are there if one failure decides."""
+
+    faulty: int
+    held: int
+    replications: int
+    low: _Number
+    high: _Number
+    violations: NotRequired[int]
+    at_most: NotRequired[_Number]
+    first: NotRequired[int | None]
+    distinct: NotRequired[int | None]
+    guided: NotRequired[dict[str, int] | None]
+
+
+class AttackCounts(TypedDict):
+    """How often one adversary attacked, and how often it broke the property."""
+
+    attacks: int
+    violations: int
 
 
 class ThresholdResult(_Shape):
@@ -46,14 +155,36 @@ class ThresholdResult(_Shape):
 
     axes: dict[str, _Point]
     of: str
-    located: int | None
-    interval: Annotated[list[int | None], Field(min_length=2, max_length=2)]
-    theory: int | None
-    agrees: bool | None
     hospitals: int | None = None
-    located_fraction: float | None = None
-    confidence: float
+    located: int | None
+    located_fraction: _Number | None = None
+    interval: _Bracket
+    theory: int | None
+    theory_interval: _Bracket | None = None
+    agrees: bool | None
+    decided: bool = True
+    provisional: str | None = None
+    """Why termination is not shown to hold, although no run failed."""
+    note: str = ""
+    confidence: _Number
     replications: int
+    probes: list[ProbeResult] = []
+    tried: dict[str, AttackCounts] = {}
+
+    @property
+    def held(self) -> int | None:
+        """The last tolerated number of faulty hospitals."""
+        return self.interval[0]
+
+    @property
+    def broken(self) -> int | None:
+        """The first number of faulty hospitals that breaks the property."""
+        return self.interval[1]
+
+    @property
+    def held_probe(self) -> ProbeResult | None:
+        """The probe at the last tolerated number."""
+        return next((probe for probe in self.probes if probe["faulty"] == self.held), None)
 
 
 class ExpectationResult(_Shape):
@@ -62,6 +193,8 @@ class ExpectationResult(_Shape):
     expects: str
     met: bool
     found: str
+    undecided: bool = False
+    """It is not met only because a threshold was not decided."""
 
 
 class QuestionAsked(_Shape):
@@ -69,8 +202,15 @@ class QuestionAsked(_Shape):
 
     kind: str
     of: str | None
-    confidence: float
-    quantile: float | None = None
+    """The measure; None if it differs between cells."""
+    status: str = Field(default="held", validation_alias="is", serialization_alias="is")
+    quantile: _Number | None = None
+    level: _Number | None = None
+    confidence: _Number
+    interval: str | None = None
+    search: str | None = None
+    against: dict[str, _Point] = {}
+    worst_over: str | None = None
 
     @model_validator(mode="after")
     def _has_its_quantile(self) -> "QuestionAsked":
@@ -79,16 +219,33 @@ class QuestionAsked(_Shape):
         return self
 
 
+class StudyThresholds(_Shape):
+    """The part of a study's results that suffices to draw its thresholds."""
+
+    study: str = ""
+    axes: list[AxisValues]
+    thresholds: list[ThresholdResult]
+
+
 class StudyFacts(_Shape):
     """Everything that a study found."""
 
     study: str
+    description: str = ""
+    fidelity: str = ""
+    seed: int | None = None
+    as_expected: bool
+    expectations: list[ExpectationResult]
     question: QuestionAsked
+    worst: list[WorstCell] = []
     axes: list[AxisValues]
     cells: list[CellResult]
     thresholds: list[ThresholdResult]
-    expectations: list[ExpectationResult]
-    as_expected: bool
+
+    @property
+    def refuted(self) -> bool:
+        """Whether an expectation failed for another reason than an undecided threshold."""
+        return any(not (each.met or each.undecided) for each in self.expectations)
 
     @model_validator(mode="after")
     def _has_all_points(self) -> "StudyFacts":

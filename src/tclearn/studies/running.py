@@ -118,7 +118,7 @@ def run_study(
         with _status_recorded(directory, record) as advice:
             if not carry_out(planned, directory, identity, pool, progress or Progress(), stopped):
                 raise StudyInterruptedError(advice)
-            results = as_json(summarise(planned, directory, identity))
+            results = as_json(summarise(planned, directory, identity).to_json())
             directory.write(RESULTS_FILE, results)
             directory.tidy()
     return StudyResults(directory.path, json.loads(results))

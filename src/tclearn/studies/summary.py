@@ -1,7 +1,6 @@
 """The summary of a study, from its cells alone: without times, engine or directory."""
 
 import json
-from typing import Any
 
 from .comparisons import Comparisons
 from .estimates import Rows, cell_result
@@ -9,6 +8,7 @@ from .family import Cell
 from .findings import judged
 from .guarantees import Breach, breaches, unmet
 from .plan import StudyPlan
+from .results_schema import AxisValues, CellResult, QuestionAsked, StudyFacts, ThresholdResult
 from .store import StudyDirectory
 from .thresholds import Seen, seen, threshold_result
 
@@ -18,14 +18,14 @@ def _rows(directory: StudyDirectory, cell: Cell, identity: str) -> Rows | None:
     return None if lines is None else [json.loads(line) for line in lines]
 
 
-def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> dict[str, Any]:
+def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> StudyFacts:
     """Return what ``results.json`` says.
 
     Raises:
         StoreError: A cell cannot be read.
     """
-    cells: list[dict[str, Any]] = []
-    thresholds: list[dict[str, Any]] = []
+    cells: list[CellResult] = []
+    thresholds: list[ThresholdResult] = []
     breached: list[Breach] = []
     planned = [] if plan.searches else [cell for each in plan.families for cell in each.cells()]
     compared = Comparisons(planned, lambda cell: _rows(directory, cell, identity) or ())
@@ -41,34 +41,36 @@ def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> dict
                 probes[cell.task.faulty] = seen(cell, rows)
         if plan.searches:
             thresholds.append(threshold_result(family, probes))
+    question = _describe_question(plan)
+    measured = StudyFacts(
+        study=plan.study.name,
+        description=plan.study.description,
+        fidelity=plan.study.fidelity,
+        seed=plan.study.seed,
+        as_expected=True,
+        expectations=[],
+        question=question,
+        worst=[] if question.worst_over is None else compared.worst(question.worst_over),
+        axes=[AxisValues(name=name, values=list(values)) for name, values in plan.axes],
+        cells=cells,
+        thresholds=thresholds,
+    )
+    expectations = [*judged(plan.study.expect, measured, compared.paired), *unmet(breached)]
+    as_expected = all(each.met for each in expectations)
+    return measured.model_copy(update={"expectations": expectations, "as_expected": as_expected})
+
+
+def _describe_question(plan: StudyPlan) -> QuestionAsked:
     question = plan.families[0].question
-    results: dict[str, Any] = {
-        "study": plan.study.name,
-        "description": plan.study.description,
-        "fidelity": plan.study.fidelity,
-        "seed": plan.study.seed,
-        "as_expected": True,
-        "expectations": [],
-        "question": {
-            "kind": question.kind,
-            "of": question.of if len({each.question.of for each in plan.families}) == 1 else None,
-            "is": question.status,
-            "quantile": question.quantile,
-            "level": question.level,
-            "confidence": question.confidence,
-            "interval": question.method,
-            "search": question.search,
-            "against": dict(question.against),
-            "worst_over": question.worst_over,
-        },
-        "worst": [] if question.worst_over is None else compared.worst(question.worst_over),
-        "axes": [{"name": name, "values": list(values)} for name, values in plan.axes],
-        "cells": cells,
-        "thresholds": thresholds,
-    }
-    results["expectations"] = [
-        *judged(plan.study.expect, results, compared.paired),
-        *unmet(breached),
-    ]
-    results["as_expected"] = all(each["met"] for each in results["expectations"])
-    return results
+    return QuestionAsked(
+        kind=question.kind,
+        of=question.of if len({each.question.of for each in plan.families}) == 1 else None,
+        status=question.status,
+        quantile=question.quantile,
+        level=question.level,
+        confidence=question.confidence,
+        interval=question.method,
+        search=question.search,
+        against=dict(question.against),
+        worst_over=question.worst_over,
+    )

@@ -1,16 +1,16 @@
 """The results of a study as tables and lines."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 from tclearn.formatting.humanize import or_dash, percent_of_one
 from tclearn.formatting.parts import Part, Span, Table, Text, bad, dim, expectation, good, unsure
 from tclearn.formatting.shell import command_line, shell_word
 
 from .axes import named
-from .findings import is_refuted
-from .measures import MEASURES, SAFETY, baselines_in
+from .measures import BESIDE, MEASURES, SAFETY
+from .results_schema import Estimate, QuestionAsked, StudyFacts, ThresholdResult
 from .thresholds import limit_words
 
 VIOLATION_COUNT_MAX = 8
@@ -28,18 +28,32 @@ ROW_COUNT_MAX = 200
 """The most rows that are printed; the results have all."""
 
 
-def result_parts(results: Mapping[str, Any], directory: Path) -> Iterator[Part]:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Notation:
+    """How a table writes measures: the page uses the units of its charts."""
+
+    measure: Callable[[str], str]
+    """Names a measure."""
+    value: Callable[[float | None, str], str]
+    """Formats a value of the named measure."""
+    right_aligned: bool
+
+
+def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     """Yield the thresholds or estimates, the expectations, and where the files are."""
-    if results.get("worst"):
-        yield from (_worst(results), "")
-    yield _thresholds(results) if results["thresholds"] else _cells(results)
-    if (hidden := len(results["thresholds"] or results["cells"]) - ROW_COUNT_MAX) > 0:
+    if results.worst and (axis := results.question.worst_over):
+        yield from (_worst(results, axis), "")
+    if results.thresholds:
+        yield threshold_table(results, ROW_COUNT_MAX)
+    else:
+        yield cell_table(results, ROW_COUNT_MAX, _TERMINAL)
+    if (hidden := len(results.thresholds or results.cells) - ROW_COUNT_MAX) > 0:
         yield dim(f"and {hidden} more in the results")
-    if provisional := [each for each in results["thresholds"] if each.get("provisional")]:
-        yield unsure("?"), f": no run failed, but termination is {provisional[0]['provisional']}"
-    bounds = [_bound(each) for each in results["thresholds"] if not each.get("provisional")]
+    if provisional := [each for each in results.thresholds if each.provisional]:
+        yield unsure("?"), f": no run failed, but termination is {provisional[0].provisional}"
+    bounds = [_bound(each) for each in results.thresholds if not each.provisional]
     if any(each.startswith("at most") for each in bounds):
-        confidence = percent_of_one(results["question"]["confidence"], 0)
+        confidence = percent_of_one(results.question.confidence, 0)
         yield (
             f"at most: upper {confidence} confidence limit for the "
             "failure rate at the largest tolerated number"
@@ -48,72 +62,72 @@ def result_parts(results: Mapping[str, Any], directory: Path) -> Iterator[Part]:
         yield "distinct runs: too few to bound a rate; 'question.adversaries' adds attacks"
     yield from _attacks(results)
     yield from ("", *_violations(results, directory))
-    for each in results["expectations"]:
-        unmet = unsure("open   ") if each.get("undecided") else bad("not met")
-        mark = good("met    ") if each["met"] else unmet
-        yield mark, f"  {each['expects']}: {each['found']}"
-    if results["expectations"]:
-        is_open = not (results["as_expected"] or is_refuted(results))
-        yield unsure("undecided") if is_open else expectation(results["as_expected"])
-    replications = sum(cell["replications"] for cell in results["cells"])
-    yield f"computed    {replications} replications in {len(results['cells'])} cells"
+    for outcome in results.expectations:
+        unmet = unsure("open   ") if outcome.undecided else bad("not met")
+        mark = good("met    ") if outcome.met else unmet
+        yield mark, f"  {outcome.expects}: {outcome.found}"
+    if results.expectations:
+        is_open = not (results.as_expected or results.refuted)
+        yield unsure("undecided") if is_open else expectation(results.as_expected)
+    replications = sum(cell.replications for cell in results.cells)
+    yield f"computed    {replications} replications in {len(results.cells)} cells"
     yield f"results     {shell_word(str(directory / 'results.json'))}"
     yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
 
 
-def _violations(results: Mapping[str, Any], directory: Path) -> Iterator[Text]:
+def _violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
     """Where safety was violated, and the command that shows the run."""
     found = [
         (cell, of, seen)
-        for cell in results["cells"]
-        for of, seen in cell.get("violations", {}).items()
-        if seen["count"]
+        for cell in results.cells
+        for of, seen in cell.violations.items()
+        if seen["count"] and seen["first"]
     ]
     for cell, of, seen in found[:VIOLATION_COUNT_MAX]:
-        words = ["tclearn", "study", str(directory), "--show", cell["id"], str(seen["first"][0])]
+        words = ["tclearn", "study", str(directory), "--show", cell.id, str(seen["first"][0])]
         often = f"{seen['count']} of {seen['replications']} runs"
         yield bad(of), f" violated in {often}: {command_line(words)}"
     if len(found) > VIOLATION_COUNT_MAX:
         yield dim(f"and in {len(found) - VIOLATION_COUNT_MAX} more cells: the results name them")
 
 
-def _thresholds(results: Mapping[str, Any]) -> Table:
-    names = [axis["name"] for axis in results["axes"] if axis["name"] != "faulty"]
+def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
+    """Each threshold beside theory's, for the terminal and the page."""
+    names = [axis.name for axis in results.axes if axis.name != "faulty"]
     sized = "hospitals" not in names
     rows = [
         (
-            *(_label(each["axes"][name]) for name in names),
-            *([str(each["hospitals"])] if sized else []),
-            each["of"],
-            or_dash(each["interval"][0]) + ("?" if each.get("provisional") else ""),
-            or_dash(each["interval"][1]),
-            "" if each["theory_interval"] is None else _theory(*each["theory_interval"]),
+            *(_label(each.axes[name]) for name in names),
+            *([or_dash(each.hospitals)] if sized else []),
+            each.of,
+            or_dash(each.held) + ("?" if each.provisional else ""),
+            or_dash(each.broken),
+            "" if each.theory_interval is None else _theory(*each.theory_interval),
             _agreement(each),
         )
-        for each in results["thresholds"][:ROW_COUNT_MAX]
+        for each in results.thresholds[:rows_max]
     ]
     axes = [*map(_heading, names), *(["n"] if sized else [])]
     return Table([*axes, "of", "holds", "breaks", "theory", ""], rows)
 
 
-def _attacks(results: Mapping[str, Any]) -> Iterator[Part]:
+def _attacks(results: StudyFacts) -> Iterator[Part]:
     """The attacks on safety at the largest tolerated number, and their coverage."""
     tried = [
-        (each["axes"], probe)
-        for each in results["thresholds"][:ROW_COUNT_MAX]
-        for probe in each["probes"]
-        if probe["faulty"] == each["interval"][0] and probe.get("distinct") and each["of"] in SAFETY
+        (each.axes, probe)
+        for each in results.thresholds[:ROW_COUNT_MAX]
+        if each.of in SAFETY and (probe := each.held_probe) and probe.get("distinct")
     ]
     if not tried:
         return
-    safety = [each for each in results["thresholds"] if each["of"] in SAFETY]
-    names = [name for name in tried[0][0] if len({str(each["axes"][name]) for each in safety}) > 1]
-    guided = _GUIDED if any(probe["guided"] for _, probe in tried) else {}
+    safety = [each for each in results.thresholds if each.of in SAFETY]
+    names = [name for name in tried[0][0] if len({str(each.axes[name]) for each in safety}) > 1]
+    guided = _GUIDED if any(probe.get("guided") for _, probe in tried) else {}
     rows = [
         (
             *(_label(axes[name]) for name in names),
-            *(str(probe[key]) for key in ("faulty", "replications", "distinct")),
-            *(or_dash((probe["guided"] or {}).get(key)) for key in guided),
+            *map(str, (probe["faulty"], probe["replications"], probe["distinct"])),
+            *(or_dash((probe.get("guided") or {}).get(key)) for key in guided),
         )
         for axes, probe in tried
     ]
@@ -121,36 +135,27 @@ def _attacks(results: Mapping[str, Any]) -> Iterator[Part]:
     yield Table([*map(_heading, names), "faulty", "attacks", "distinct", *guided.values()], rows)
 
 
-def _worst(results: Mapping[str, Any]) -> Table:
+def _worst(results: StudyFacts, axis: str) -> Table:
     """The worst value over one axis, which an attacker would choose."""
-    axis = results["question"]["worst_over"]
-    names = [each["name"] for each in results["axes"] if each["name"] != axis]
+    names = [each.name for each in results.axes if each.name != axis]
     rows = [
         (
-            *(_label(each["axes"][name]) for name in (*names, axis)),
-            value(each["value"], each["of"]),
-            _interval(each, each["of"]),
+            *(_label(each["axes"].get(name)) for name in (*names, axis)),
+            _format_value(each["value"], each["of"]),
+            _format_interval(each["low"], each["high"], each["of"], _TERMINAL),
         )
-        for each in results["worst"][:ROW_COUNT_MAX]
+        for each in results.worst[:ROW_COUNT_MAX]
     ]
-    return Table(
-        [
-            *map(_heading, names),
-            f"worst {axis}",
-            results["question"]["of"],
-            "interval, on held-out seeds",
-        ],
-        rows,
-    )
+    heads = (f"worst {axis}", results.question.of or "value", "interval, on held-out seeds")
+    return Table([*map(_heading, names), *heads], rows)
 
 
-def _bound(threshold: Mapping[str, Any]) -> str:
+def _bound(threshold: ThresholdResult) -> str:
     """The evidence at the largest tolerated number, where one failure decides."""
-    held = threshold["interval"][0]
-    for probe in threshold["probes"]:
-        if probe["faulty"] == held and "at_most" in probe:
-            return limit_words(probe["at_most"], probe.get("distinct"))
-    return ""
+    probe = threshold.held_probe
+    if probe is None or "at_most" not in probe:
+        return ""
+    return limit_words(probe["at_most"], probe.get("distinct"))
 
 
 def _theory(held: int | None, broken: int | None) -> str:
@@ -159,74 +164,99 @@ def _theory(held: int | None, broken: int | None) -> str:
     return f"{'-' if held is None else held} | {broken}"
 
 
-def _agreement(threshold: Mapping[str, Any]) -> Text:
+def _agreement(threshold: ThresholdResult) -> Text:
     bound = _bound(threshold)
-    if not threshold["decided"] and threshold["agrees"] is None:
-        verdict = unsure(threshold["note"])
-    elif threshold["agrees"] is None:
+    if not threshold.decided and threshold.agrees is None:
+        verdict = unsure(threshold.note)
+    elif threshold.agrees is None:
         return bound
-    elif not threshold["agrees"]:
-        return bad("differs"), f"; {threshold['note']}" if threshold["note"] else ""
+    elif not threshold.agrees:
+        return bad("differs"), f"; {threshold.note}" if threshold.note else ""
     else:
         verdict = good("agrees")
     return verdict, f"; {bound}" if bound else ""
 
 
-def _cells(results: Mapping[str, Any]) -> Table:
-    names = [axis["name"] for axis in results["axes"]]
-    question = results["question"]
-    head = {
-        "rate": f"rate of {question['is']}",
-        "mean": "mean",
-        "difference": f"more than {named(question.get('against', {}))}",
-    }.get(question["kind"], f"{percent_of_one(question['quantile'], 0)} quantile")
-    theory = any(cell["estimate"]["theory"] is not None for cell in results["cells"])
-    beside = baselines_in(results)
-    paired = any("difference" in cell for cell in results["cells"])
-    columns = [
-        *map(_heading, names),
-        "of",
-        head,
-        f"{percent_of_one(question['confidence'], 0)} interval",
-    ]
-    columns += [f"minus {named(question.get('against', {}))}, paired"] if paired else []
-    columns += [*beside.values(), *(["theory"] if theory else []), "replications"]
+def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
+    """The estimate of each cell, for the terminal and the page."""
+    names = [axis.name for axis in results.axes]
+    question, cells = results.question, results.cells
+    has_theory = any(cell.estimate.theory is not None for cell in cells)
+    is_paired = any(cell.difference for cell in cells)
+    baselines = {
+        of: heading
+        for of, heading in BESIDE.get(question.of or "", {}).items()
+        if all("mean" in cell.measures.get(of, {}) for cell in cells)  # old results lack some
+    }
+    columns = [*map(_heading, names), "of", _estimate_heading(question)]
+    columns.append(f"{percent_of_one(question.confidence, 0)} interval")
+    columns += [f"minus {named(question.against)}, paired"] if is_paired else []
+    columns += [*baselines.values(), *(["theory"] if has_theory else []), "replications"]
     rows: list[Sequence[Text]] = []
-    for cell in results["cells"][:ROW_COUNT_MAX]:
-        found = cell["estimate"]
-        of = found["of"]
-        row = [*(_label(cell["axes"][name]) for name in names), of, value(found["value"], of)]
-        row.append(_interval(found, of))
-        if paired:
-            gap = cell.get("difference")
-            row.append(f"{value(gap['value'], of)} ({_interval(gap, of)})" if gap else "")
-        row += [value(cell["measures"][each]["mean"], each) for each in beside]
-        if theory:
-            row.append("" if found["theory"] is None else value(found["theory"], of))
-        rows.append([*row, Span(str(cell["replications"]), number=True)])
+    for cell in cells[:rows_max]:
+        estimate, of = cell.estimate, cell.estimate.of
+        numbers = [
+            notation.value(estimate.value, of),
+            _format_interval(estimate.low, estimate.high, of, notation),
+        ]
+        if is_paired:
+            numbers.append(_format_difference(cell.difference, of, notation))
+        numbers += [notation.value(cell.measures[each]["mean"], each) for each in baselines]
+        if has_theory:
+            numbers.append("" if estimate.theory is None else notation.value(estimate.theory, of))
+        rows.append(
+            [
+                *(_label(cell.axes[name]) for name in names),
+                notation.measure(of),
+                *(Span(each, number=True) if notation.right_aligned else each for each in numbers),
+                Span(str(cell.replications), number=True),
+            ]
+        )
     return Table(columns, rows)
 
 
-def _interval(estimate: Mapping[str, Any], of: str) -> str:
-    if estimate["low"] is None and estimate["high"] is None:
+def _estimate_heading(question: QuestionAsked) -> str:
+    match question.kind:
+        case "rate" | "threshold":
+            return f"rate of {question.status}"
+        case "difference":
+            return f"more than {named(question.against)}"
+        case "quantile" if question.quantile is not None:
+            return f"{percent_of_one(question.quantile, 0)} quantile"
+        case kind:
+            return kind
+
+
+def _format_interval(low: float | None, high: float | None, of: str, notation: Notation) -> str:
+    if low is None and high is None:
         return "-"
-    return f"{value(estimate['low'], of)} to {value(estimate['high'], of)}"
+    return f"{notation.value(low, of)} to {notation.value(high, of)}"
 
 
-def value(number: float | None, of: str) -> str:
+def _format_difference(gap: Estimate | None, of: str, notation: Notation) -> str:
+    if gap is None:
+        return ""
+    interval = _format_interval(gap["low"], gap["high"], of, notation)
+    return f"{notation.value(gap['value'], of)} ({interval})"
+
+
+def _format_value(number: float | None, of: str) -> str:
     """A value of a measure as people read it: rates in per cent, times in seconds."""
     if number is None:
         return "-"
-    measure = MEASURES[of]
-    if measure.kind == "status":
+    measure = MEASURES.get(of)
+    if measure is not None and measure.kind == "status":
         return percent_of_one(number)
-    match measure.unit:
+    match "" if measure is None else measure.unit:
         case "us":
             return f"{number / 1e6:.3f} s"
         case "ppm":
             return percent_of_one(number / 1e6)
         case unit:
             return f"{number:,.6g} {unit}".rstrip()
+
+
+_TERMINAL = Notation(measure=str, value=_format_value, right_aligned=False)
 
 
 def _label(label: object) -> str:

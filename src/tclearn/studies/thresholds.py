@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Final
 
 from tclearn.formatting.humanize import plural
 
@@ -11,6 +11,7 @@ from .errors import StudyError
 from .estimates import Rows, distinct_runs, rate_of, stops_early
 from .family import Cell, Family
 from .measures import SAFETY
+from .results_schema import AttackCounts, ProbeResult, ThresholdResult
 from .statistics import Decision, Located, bounds_of, highest_rate, runs_to_show
 from .stopping import decision, hits_in
 from .theory import family_theory, theory_of, verdicts_hide_forks
@@ -65,7 +66,7 @@ def seen(cell: Cell, rows: Rows) -> Seen:
     )
 
 
-def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, Any]:
+def threshold_result(family: Family, probes: Mapping[int, Seen]) -> ThresholdResult:
     """Return where a property breaks, from probes by number of faulty hospitals."""
     counts = family.counts or ()
     known: dict[int, Decision] = {}
@@ -95,24 +96,24 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> dict[str, An
     decided = not undecided
     located = bounds.held if bounds.broken is not None and decided else None
     size = family.size
-    return {
-        "axes": dict(family.axes),
-        "of": family.question.of,
-        "hospitals": size,
-        "located": located,
-        "located_fraction": None if located is None else located / size,
-        "interval": [bounds.held, bounds.broken],
-        "theory": None if expected is None or expected.broken is None else expected.held,
-        "theory_interval": None if expected is None else [expected.held, expected.broken],
-        "agrees": agrees,
-        "decided": decided,
-        "provisional": _runs_lacking(family, probes, bounds.held),
-        "note": note,
-        "confidence": family.question.confidence,
-        "replications": sum(probe.count for probe in probes.values()),
-        "probes": [_probe(family, faulty, found) for faulty, found in sorted(probes.items())],
-        "tried": _all_tried(probes.values()),
-    }
+    return ThresholdResult(
+        axes=dict(family.axes),
+        of=family.question.of,
+        hospitals=size,
+        located=located,
+        located_fraction=None if located is None else located / size,
+        interval=[bounds.held, bounds.broken],
+        theory=None if expected is None or expected.broken is None else expected.held,
+        theory_interval=None if expected is None else [expected.held, expected.broken],
+        agrees=agrees,
+        decided=decided,
+        provisional=_runs_lacking(family, probes, bounds.held),
+        note=note,
+        confidence=family.question.confidence,
+        replications=sum(probe.count for probe in probes.values()),
+        probes=[_probe(family, faulty, found) for faulty, found in sorted(probes.items())],
+        tried=_all_tried(probes.values()),
+    )
 
 
 def _required_rate(family: Family) -> float:
@@ -136,11 +137,11 @@ def _runs_lacking(family: Family, probes: Mapping[int, Seen], held: int | None) 
     )
 
 
-def _probe(family: Family, faulty: int, found: Seen) -> dict[str, Any]:
+def _probe(family: Family, faulty: int, found: Seen) -> ProbeResult:
     question = family.question
     held = found.count - found.hits if question.breaks_once else found.hits
     interval = rate_of(question.of, question, held, found.count, sequential=stops_early(family))
-    probe = {
+    probe: ProbeResult = {
         "faulty": faulty,
         "held": held,
         "replications": found.count,
@@ -156,7 +157,7 @@ def _probe(family: Family, faulty: int, found: Seen) -> dict[str, Any]:
         "at_most": most,
         "first": found.first,
         "distinct": found.distinct,
-        "guided": found.guided,
+        "guided": None if found.guided is None else dict(found.guided),
     }
 
 
@@ -181,9 +182,9 @@ def limit_words(at_most: float, distinct: int | None) -> str:
     return plural(distinct, "distinct run")
 
 
-def _all_tried(probes: Iterable[Seen]) -> dict[str, dict[str, int]]:
+def _all_tried(probes: Iterable[Seen]) -> dict[str, AttackCounts]:
     """By adversary of the portfolio: how many attacks there were, and how many violated it."""
-    found: dict[str, dict[str, int]] = {}
+    found: dict[str, AttackCounts] = {}
     for probe in probes:
         for name, (violations, count) in probe.tried.items():
             before = found.setdefault(name, {"attacks": 0, "violations": 0})
