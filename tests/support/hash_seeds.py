@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import simpy
 
 from tclearn.analysis.exploration.limits import Limit
 from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
@@ -32,6 +31,7 @@ from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, trial_of
 from tclearn.simulation.engine.network.network import RoutedNetwork
 from tclearn.simulation.engine.network.partitions import disturbances_of
 from tclearn.simulation.engine.network.topology import Routes, build
+from tclearn.simulation.engine.simpy_clock import SimpyClock
 from tclearn.studies.replication import full_row, protocol_row
 from tests.support.exploration import attacked, explored, system
 from tests.support.program import one_object, tclearn
@@ -69,9 +69,9 @@ def routes() -> object:
 def arrivals() -> object:
     """Who hears what and when, on a ring that is cut."""
     scenario = load("majority-twin", ["network.graph=ring"])
-    env = simpy.Environment()
+    clock = SimpyClock()
     network: RoutedNetwork[int] = RoutedNetwork(
-        env,
+        clock,
         build(scenario.network, scenario.hospitals, scenario.seed),
         scenario.network,
         seed=scenario.seed,
@@ -80,7 +80,7 @@ def arrivals() -> object:
     heard: list[str] = []
 
     def listen(receiver: Any) -> Callable[[Any, Any], None]:
-        return lambda sender, message: heard.append(f"{env.now} {sender} {receiver} {message}")
+        return lambda sender, message: heard.append(f"{clock.now_us} {sender} {receiver} {message}")
 
     for each in scenario.instances:
         network.connect(each, listen(each))
@@ -89,7 +89,7 @@ def arrivals() -> object:
             for receiver in scenario.instances:
                 if sender != receiver:
                     network.send(sender, receiver, number, 100)
-    env.run()
+    clock.play()
     assert len(heard) == 20 * 6 * 5
     return [heard, str(network.traffic())]
 

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import simpy
 
 import tclearn.simulation.coalition.run as simulation
 from tclearn.config.load import parse
@@ -417,4 +416,3 @@ def test_a_message_for_a_later_slot_waits_until_it_is_open(tmp_path: Path) -> No
 def test_simulated_time_is_whole_microseconds(tmp_path: Path) -> None:
     outcome, _ = run(tmp_path)
     assert all(isinstance(row.decided_us, int) for row in outcome.rounds)
-    assert isinstance(simpy.Environment().now, int)

@@ -1,70 +1,118 @@
-"""The clock runs events in the order of simpy's own loop."""
+"""Both clocks keep the same promises, and run the same events in the same order."""
 
 import random
+from dataclasses import replace
 
 import pytest
-import simpy
 
-from tclearn.simulation.engine.clock import WINDOW_US, Clock
+from tclearn.config.network import NetworkSection
+from tclearn.simulation.consensus_only.run import run_events
+from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.engine.calendar_clock import WINDOW_US, CalendarClock
+from tclearn.simulation.engine.simpy_clock import SimpyClock
+from tests.support.trials import MINUTE_US, coalition, faults
 
 SPREADS = [3, WINDOW_US, 5 * WINDOW_US, 1000 * WINDOW_US]
+NETWORKS = {
+    "ties": {"latency": {"distribution": "constant", "value": "20 ms"}},
+    "lossy": {"loss": "10 %", "retransmit": "never"},
+    "routed": {"graph": "ring", "duplication": "10 %", "loss": "5 %"},
+}
+FAULTS = (
+    {"kind": "twin", "hospital": "h02"},
+    {"kind": "crash", "hospital": "h05", "at": "50 ms", "recover": "4 s"},
+    {"kind": "partition", "groups": [["h01", "h02", "h03"], ["h04", "h02/twin"]], "heal": "1 s"},
+)
 
 
-class PlainClock(simpy.Environment):
-    """Every call and every delivery is a timeout of simpy."""
-
-    def call(self, delay_us, act, *values):
-        self.timeout(delay_us).callbacks.append(lambda _: act(*values))
-
-    def post(self, sender, message, targets, delays_us):
-        for target, delay_us in zip(targets, delays_us, strict=True):
-            self.call(delay_us, target, sender, message)
-
-    def play(self):
-        self.run()
+@pytest.fixture(params=[SimpyClock, CalendarClock])
+def clock(request):
+    return request.param()
 
 
 def gossip(clock, seed, spread):
-    """Schedule events that schedule further ones, often for the same time; return their log."""
-    chance, log = random.Random(seed), []
+    """Play events that schedule or cancel others, often for the same time; return their log."""
+    rng, log, owners = random.Random(seed), [], [object(), object()]
 
     def delay_us():
-        return chance.choice([0, WINDOW_US, chance.randrange(spread), chance.randrange(spread)])
+        return rng.choice([0, WINDOW_US, rng.randrange(spread), rng.randrange(spread)])
 
     def target(name):
         return lambda sender, number: happen((name, sender, number))
 
     def happen(what):
-        log.append((clock.now, what))
+        log.append((clock.now_us, clock.quiet, what))
         number = len(log)
         if number > 300:
             return
-        if chance.random() < 0.6 or number < 10:
-            names = range(chance.randint(1, 5))
+        if rng.random() < 0.6 or number < 10:
+            names = range(rng.randint(1, 5))
             clock.post("a", number, [*map(target, names)], [delay_us() for _ in names])
-        if chance.random() < 0.3:
-            clock.call(delay_us(), happen, number)
-        if chance.random() < 0.2:
-            clock.timeout(delay_us()).callbacks.append(lambda _: happen(-number))
+        if rng.random() < 0.5:
+            clock.call(delay_us(), happen, number, owner=rng.choice([None, *owners]))
+        if rng.random() < 0.05:
+            clock.cancel(rng.choice(owners))
 
     for start in range(5):
         clock.call(delay_us(), happen, start)
-    return log
+    clock.play()
+    return [*log, clock.now_us]
 
 
 @pytest.mark.parametrize("spread", SPREADS)
 @pytest.mark.parametrize("seed", range(10))
-def test_events_run_in_the_order_of_simpy(seed, spread):
-    logs = []
-    for clock in (Clock(), PlainClock()):
-        logs.append(gossip(clock, seed, spread))
-        clock.play()
-    assert len(logs[0]) > 300
-    assert logs[0] == logs[1]
+def test_the_calendar_queue_runs_events_in_the_order_of_simpy(seed, spread):
+    log = gossip(CalendarClock(), seed, spread)
+    assert len(log) > 300
+    assert log == gossip(SimpyClock(), seed, spread)
 
 
-def test_a_clock_is_interrupted_before_an_event_and_continues_with_it():
-    clock, log = Clock(), []
+@pytest.mark.parametrize("network", NETWORKS)
+@pytest.mark.parametrize("protocol", ["scp", "pbft", "majority"])
+def test_a_trial_has_the_same_trace_and_outcome_on_both_clocks(protocol, network):
+    section = NetworkSection.model_validate(NETWORKS[network])
+    trial = Trial(coalition(5), protocol, section, faults(*FAULTS), 3, 2, MINUTE_US // 2)
+    trial = replace(trial, mode="judged")
+    expected, trace, simpy_clock = [], [], SimpyClock()
+    outcome = run_events(trial, lambda *event: expected.append(event), clock=simpy_clock)
+    assert simpy_clock.now_us > 0
+    assert run_events(trial, lambda *event: trace.append(event)) == outcome
+    assert len(trace) > 20
+    assert trace == expected
+
+
+def test_cancelled_calls_do_nothing_and_later_ones_of_the_owner_run(clock):
+    log, owner = [], object()
+    clock.call(30, log.append, "old", owner=owner)
+    clock.call(10, log.append, "other")
+    clock.cancel(owner)
+    clock.call(20, log.append, "new", owner=owner)
+    clock.play()
+    assert (log, clock.now_us) == (["other", "new"], 30)
+
+
+def test_a_stopped_clock_leaves_even_simultaneous_events(clock):
+    log = []
+    clock.call(10, clock.stop)
+    clock.call(10, log.append, "late")
+    clock.play()
+    assert (log, clock.now_us, clock.quiet) == ([], 10, False)
+
+
+def test_forgotten_deliveries_never_arrive_and_time_continues(clock):
+    log = []
+    clock.call(5, log.append, "first")
+    clock.play()
+    clock.post("a", "old", 2 * [lambda _, message: log.append(message)], [10_000, 90_000])
+    clock.forget()
+    assert clock.quiet
+    clock.post("a", "new", [lambda _, message: log.append(message)], [200_000])
+    clock.play()
+    assert (log, clock.now_us) == (["first", "new"], 200_005)
+
+
+def test_the_simpy_clock_is_interrupted_before_an_event_and_continues_with_it():
+    clock, log = SimpyClock(), []
     clock.post("a", "b", 3 * [lambda *_: log.append(clock.now_us)], [90_000, 10_000, 50_000])
     clock.play(lambda next_us: next_us == 50_000)
     assert (log, clock.now_us, clock.horizon_us, clock.quiet) == ([10_000], 10_000, 90_000, False)
@@ -72,11 +120,9 @@ def test_a_clock_is_interrupted_before_an_event_and_continues_with_it():
     assert (log, clock.quiet) == ([10_000, 50_000, 90_000], True)
 
 
-def test_forgotten_deliveries_never_arrive():
-    clock, log = Clock(), []
-    clock.post("a", "old", 2 * [lambda _, message: log.append(message)], [10_000, 90_000])
+def test_forgotten_events_leave_the_horizon():
+    clock = SimpyClock(7)
+    clock.call(100, print)
+    assert clock.horizon_us == 107
     clock.forget()
-    assert clock.quiet
-    clock.post("a", "new", [lambda _, message: log.append(message)], [200_000])
-    clock.play()
-    assert log == ["new"]
+    assert clock.horizon_us == 7

@@ -6,7 +6,6 @@ from typing import Any
 
 import numpy as np
 import pytest
-import simpy
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -20,6 +19,7 @@ from tclearn.simulation.engine.network.delays import draw
 from tclearn.simulation.engine.network.network import RoutedNetwork
 from tclearn.simulation.engine.network.partitions import cuts_between, disturbances_of, release_us
 from tclearn.simulation.engine.network.topology import build
+from tclearn.simulation.engine.simpy_clock import SimpyClock
 
 CONSTANT = {"distribution": "constant", "value": "10 ms"}
 A, B, C, D = "hospital-1", "hospital-2", "hospital-3", "hospital-4"
@@ -46,13 +46,11 @@ def partition(*groups: list[str], start: str = "0 s", heal: str = "1 s") -> dict
     return {"kind": "partition", "groups": list(groups), "start": start, "heal": heal}
 
 
-def network_of(
-    scenario: Scenario, seed: int = 1
-) -> tuple[simpy.Environment, RoutedNetwork[str], Log]:
+def network_of(scenario: Scenario, seed: int = 1) -> tuple[SimpyClock, RoutedNetwork[str], Log]:
     """Return a network whose arrivals are logged as (time, sender, receiver, message)."""
-    env = simpy.Environment()
+    clock = SimpyClock()
     network: RoutedNetwork[str] = RoutedNetwork(
-        env,
+        clock,
         build(scenario.network, scenario.hospitals, seed),
         scenario.network,
         seed=seed,
@@ -61,72 +59,68 @@ def network_of(
     log: Log = []
 
     def logs(receiver: str) -> Callable[[str, str], None]:
-        return lambda sender, message: log.append((int(env.now), sender, receiver, message))
+        return lambda sender, message: log.append((clock.now_us, sender, receiver, message))
 
     for instance in scenario.instances:
         network.connect(instance, logs(instance))
-    return env, network, log
-
-
-def at(env: simpy.Environment, time_us: int, action: Callable[[], None]) -> None:
-    env.timeout(time_us).callbacks.append(lambda _: action())
+    return clock, network, log
 
 
 def test_a_message_arrives_after_the_latency_of_its_link() -> None:
-    env, network, log = network_of(scenario_of())
+    clock, network, log = network_of(scenario_of())
     network.send(A, B, "hello", 100)
-    env.run()
+    clock.play()
     assert log == [(10_000, A, B, "hello")]
 
 
 def test_a_message_takes_every_link_of_its_route() -> None:
-    env, network, log = network_of(scenario_of({"graph": "path"}))
+    clock, network, log = network_of(scenario_of({"graph": "path"}))
     network.send(A, D, "far", 100)
-    env.run()
+    clock.play()
     assert log == [(30_000, A, D, "far")]
 
 
 def test_bandwidth_delays_each_byte_on_each_link() -> None:
-    env, network, log = network_of(scenario_of({"graph": "path", "bandwidth": "8 Mbit/s"}))
+    clock, network, log = network_of(scenario_of({"graph": "path", "bandwidth": "8 Mbit/s"}))
     network.send(A, B, "one link", 1_000)
     network.send(A, C, "two links", 1_000)
-    env.run()
+    clock.play()
     assert log == [(11_000, A, B, "one link"), (22_000, A, C, "two links")]
 
 
 def test_a_message_takes_at_least_one_microsecond() -> None:
     latency = {"distribution": "constant", "value": "0 s"}
-    env, network, log = network_of(scenario_of({"latency": latency}))
+    clock, network, log = network_of(scenario_of({"latency": latency}))
     network.send(A, B, "now", 0)
-    env.run()
+    clock.play()
     assert log == [(1, A, B, "now")]
 
 
 def test_time_is_an_integer_of_microseconds() -> None:
     latency = {"distribution": "gamma", "mean": "7 ms", "deviation": "3 ms"}
-    env, network, log = network_of(scenario_of({"latency": latency, "bandwidth": "7 Mbit/s"}))
+    clock, network, log = network_of(scenario_of({"latency": latency, "bandwidth": "7 Mbit/s"}))
     for _ in range(50):
         network.send(A, B, "tick", 333)
-    env.run()
-    assert isinstance(env.now, int)
+    clock.play()
+    assert isinstance(clock.horizon_us, int)
     assert len({time for time, *_ in log}) > 40
 
 
 def test_messages_of_one_time_arrive_in_the_order_they_were_sent() -> None:
-    env, network, log = network_of(scenario_of())
+    clock, network, log = network_of(scenario_of())
     sent = [(B, "1"), (C, "2"), (D, "3"), (B, "4"), (C, "5")]
     for receiver, message in sent:
         network.send(A, receiver, message, 1)
-    env.run()
+    clock.play()
     assert [(receiver, message) for _, _, receiver, message in log] == sent
 
 
 def test_a_twin_stands_where_its_hospital_stands() -> None:
-    env, network, log = network_of(scenario_of({"graph": "path"}))
+    clock, network, log = network_of(scenario_of({"graph": "path"}))
     network.send(A, TWIN, "to the twin", 1)
     network.send(TWIN, C, "from the twin", 1)
     network.send(TWIN, D, "to itself, nearly", 1)
-    env.run()
+    clock.play()
     assert log == [
         (1, TWIN, D, "to itself, nearly"),
         (10_000, TWIN, C, "from the twin"),
@@ -153,43 +147,43 @@ def test_an_instance_connects_once() -> None:
 
 
 def test_a_partition_holds_messages_until_it_heals() -> None:
-    env, network, log = network_of(scenario_of(faults=[partition([A, B], [C, D])]))
+    clock, network, log = network_of(scenario_of(faults=[partition([A, B], [C, D])]))
     network.send(A, C, "across", 1)
     network.send(A, B, "inside", 1)
-    env.run()
+    clock.play()
     assert log == [(10_000, A, B, "inside"), (1_010_000, A, C, "across")]
 
 
 def test_a_partition_separates_a_hospital_from_its_twin() -> None:
-    env, network, log = network_of(scenario_of(faults=[partition([A, D], [B, C, TWIN])]))
+    clock, network, log = network_of(scenario_of(faults=[partition([A, D], [B, C, TWIN])]))
     network.send(A, D, "one side", 1)
     network.send(A, TWIN, "the other", 1)
-    env.run()
+    clock.play()
     assert [(time, receiver) for time, _, receiver, _ in log] == [(10_000, D), (1_010_000, TWIN)]
 
 
 def test_an_instance_in_no_group_reaches_all() -> None:
-    env, network, log = network_of(scenario_of(faults=[partition([A], [C])]))
+    clock, network, log = network_of(scenario_of(faults=[partition([A], [C])]))
     network.send(B, A, "left", 1)
     network.send(B, C, "right", 1)
-    env.run()
+    clock.play()
     assert [time for time, *_ in log] == [10_000, 10_000]
 
 
 def test_a_partition_that_never_heals_drops_messages() -> None:
-    env, network, log = network_of(scenario_of(faults=[partition([A], [B], heal="never")]))
+    clock, network, log = network_of(scenario_of(faults=[partition([A], [B], heal="never")]))
     network.send(A, B, "lost", 7)
-    env.run()
+    clock.play()
     assert log == []
     assert network.traffic() == {(A, B): Traffic(1, 7, 0, 1)}
 
 
 def test_what_is_under_way_when_a_partition_begins_arrives() -> None:
-    env, network, log = network_of(scenario_of(faults=[partition([A], [B], start="5 ms")]))
+    clock, network, log = network_of(scenario_of(faults=[partition([A], [B], start="5 ms")]))
     network.send(A, B, "before", 1)
-    at(env, 5_000, lambda: network.send(A, B, "within", 1))
-    at(env, 1_000_000, lambda: network.send(A, B, "after", 1))
-    env.run()
+    clock.call(5_000, lambda: network.send(A, B, "within", 1))
+    clock.call(1_000_000, lambda: network.send(A, B, "after", 1))
+    clock.play()
     assert [(time, message) for time, _, _, message in log] == [
         (10_000, "before"),
         (1_010_000, "within"),
@@ -203,19 +197,19 @@ def test_a_message_waits_for_every_partition_in_its_way() -> None:
         partition([A, C], [B], start="1 s", heal="5 s"),
         partition([A], [B], start="5 s", heal="6 s"),
     ]
-    env, network, log = network_of(scenario_of(faults=faults))
+    clock, network, log = network_of(scenario_of(faults=faults))
     network.send(A, B, "patient", 1)
-    env.run()
+    clock.play()
     assert log == [(6_010_000, A, B, "patient")]
 
 
 def test_traffic_is_counted_for_each_direction_of_each_pair() -> None:
-    env, network, _ = network_of(scenario_of(faults=[partition([A], [B])]))
+    clock, network, _ = network_of(scenario_of(faults=[partition([A], [B])]))
     network.send(A, B, "x", 10)
     network.send(A, B, "y", 5)
     network.send(B, A, "z", 1)
     network.send(A, C, "w", 2)
-    env.run()
+    clock.play()
     assert network.traffic() == {
         (A, B): Traffic(2, 15, 2, 0),
         (A, C): Traffic(1, 2, 0, 0),
@@ -312,10 +306,10 @@ def test_a_normal_latency_is_never_negative_even_around_zero() -> None:
 
 def test_each_direction_of_each_pair_has_its_own_chance() -> None:
     latency = {"distribution": "uniform", "low": "0 s", "high": "1 h"}
-    env, network, log = network_of(scenario_of({"latency": latency}))
+    clock, network, log = network_of(scenario_of({"latency": latency}))
     for sender, receiver in [(A, B), (B, A), (A, C), (C, B)]:
         network.send(sender, receiver, "x", 1)
-    env.run()
+    clock.play()
     assert len({time for time, *_ in log}) == 4
 
 
@@ -323,12 +317,12 @@ def test_traffic_of_others_does_not_shift_a_pair() -> None:
     latency = {"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"}
 
     def arrivals(busy: bool) -> list[int]:
-        env, network, log = network_of(scenario_of({"latency": latency}))
+        clock, network, log = network_of(scenario_of({"latency": latency}))
         for _ in range(100):
             network.send(A, B, "x", 1)
             if busy:
                 network.send(C, B, "y", 1)
-        env.run()
+        clock.play()
         return [time for time, sender, *_ in log if sender == A]
 
     assert arrivals(busy=False) == arrivals(busy=True)
@@ -336,10 +330,10 @@ def test_traffic_of_others_does_not_shift_a_pair() -> None:
 
 def test_delays_keep_their_distribution_over_a_route_of_many_draws() -> None:
     latency = {"distribution": "gamma", "mean": "40 ms", "deviation": "20 ms"}
-    env, network, log = network_of(scenario_of({"graph": "path", "latency": latency}))
+    clock, network, log = network_of(scenario_of({"graph": "path", "latency": latency}))
     for _ in range(20_000):
         network.send(A, C, "x", 1)
-    env.run()
+    clock.play()
     delays = np.array([time for time, *_ in log])
     assert abs(delays.mean() - 80_000) < 5 * 20_000 * sqrt(2) / sqrt(20_000)
     assert abs(delays.std() - 20_000 * sqrt(2)) < 0.03 * 20_000 * sqrt(2)

@@ -5,7 +5,6 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-import simpy
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -15,6 +14,7 @@ from tclearn.simulation.engine.network.channel import BACKOFF_MAX_US, RETRIES_MA
 from tclearn.simulation.engine.network.network import RoutedNetwork
 from tclearn.simulation.engine.network.partitions import disturbances_of
 from tclearn.simulation.engine.network.topology import build
+from tclearn.simulation.engine.simpy_clock import SimpyClock
 
 CONSTANT = {"distribution": "constant", "value": "10 ms"}
 UNIFORM = {"distribution": "uniform", "low": "1 ms", "high": "50 ms"}
@@ -42,9 +42,9 @@ class Run:
                 "faults": [twin, *(faults or [])],
             }
         )
-        self.env = simpy.Environment()
+        self.clock = SimpyClock()
         self.network: RoutedNetwork[int] = RoutedNetwork(
-            self.env,
+            self.clock,
             build(scenario.network, scenario.hospitals, seed),
             scenario.network,
             seed=seed,
@@ -56,7 +56,7 @@ class Run:
 
     def _logs(self, receiver: str) -> Callable[[str, int], None]:
         def log(sender: str, message: int) -> None:
-            self.log.append((int(self.env.now), sender, receiver, message))
+            self.log.append((self.clock.now_us, sender, receiver, message))
 
         return log
 
@@ -64,15 +64,11 @@ class Run:
         self, time_us: int, message: int, slot: int | None = None, sender: str = A, to: str = B
     ) -> None:
         """Send a message of 100 bytes at a time."""
-
-        def act(_: simpy.Event) -> None:
-            self.network.send(sender, to, message, 100, slot)
-
-        self.env.timeout(time_us).callbacks.append(act)
+        self.clock.call(time_us, self.network.send, sender, to, message, 100, slot)
 
     def arrivals(self) -> list[tuple[int, int]]:
         """Let everything happen; return (time, message) of each arrival."""
-        self.env.run()
+        self.clock.play()
         return [(time, message) for time, _, _, message in self.log]
 
 
@@ -117,7 +113,7 @@ def test_a_first_wait_above_the_cap_is_kept() -> None:
     )
     run.send_at(3_600_000_000, 1)
     assert run.arrivals() == []
-    assert run.env.now == 3_600_000_000
+    assert run.clock.now_us == 3_600_000_000
     assert traffic_of(run).resent_count == RETRIES_MAX
 
 
@@ -430,7 +426,7 @@ def run_of(
     for number, (time_us, slot) in enumerate(sorted(sent)):
         run.send_at(time_us, number, slot)
         run.send_at(time_us, number, slot, sender=B, to=C)
-    run.env.run()
+    run.clock.play()
     return run
 
 
@@ -512,8 +508,8 @@ def test_a_broadcast_is_as_many_messages_in_a_row(
         one.network.broadcast(A, receivers, message, 100, slot)
         for receiver in receivers:
             many.network.send(A, receiver, message, 100, slot)
-    one.env.run()
-    many.env.run()
+    one.clock.play()
+    many.clock.play()
     assert one.log == many.log
     assert one.network.traffic() == many.network.traffic()
 
@@ -522,7 +518,7 @@ def test_receivers_of_a_broadcast_may_change() -> None:
     run = Run()
     for receivers in [(B,), (C, TWIN), (B,)]:
         run.network.broadcast(A, receivers, 1, 1)
-    run.env.run()
+    run.clock.play()
     assert [receiver for _, _, receiver, _ in run.log] == [B, C, TWIN, B]
 
 

@@ -11,7 +11,7 @@ from tclearn.config.network import NetworkSection
 from tclearn.config.sections import Protocol
 from tclearn.simulation.consensus_only.minimise import trace_lines
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial
-from tclearn.simulation.engine.clock import Clock
+from tclearn.simulation.engine.calendar_clock import CalendarClock
 from tclearn.simulation.engine.network import Traffic
 from tclearn.simulation.engine.network.partitions import Disturbances, disturbances_of
 from tclearn.simulation.engine.network.uniform import UniformNetwork, serves
@@ -111,7 +111,7 @@ def test_firewalls_and_delays_are_left_to_the_plain_network() -> None:
 
 
 def test_nobody_is_connected_twice() -> None:
-    network = UniformNetwork(Clock(), NetworkSection(), (), 1)
+    network = UniformNetwork(CalendarClock(), NetworkSection(), (), 1)
     network.connect(names(1)[0], lambda *_: None)
     with pytest.raises(SimulationError, match="not connected: 'h01'"):
         network.connect(names(1)[0], lambda *_: None)
@@ -124,7 +124,7 @@ def test_the_counts_of_traffic_are_what_became_of_the_messages(loss):
         {"kind": "partition", "groups": [["h01"], ["h02"]], "start": "100 ms", "heal": "1 s"},
         {"kind": "partition", "groups": [["h01"], ["h03"]], "heal": "200 ms", "drop": True},
     )
-    clock, delays = Clock(), {name: [] for name in names(4)}
+    clock, delays = CalendarClock(), {name: [] for name in names(4)}
     network = UniformNetwork(clock, section, cuts, 1)
     for name, seen in delays.items():
         network.connect(name, lambda _, sent_us, seen=seen: seen.append(clock.now_us - sent_us))

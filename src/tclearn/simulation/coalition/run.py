@@ -18,7 +18,7 @@ from tclearn.ledger.storage.stores import Blobs
 
 from ..adversaries import expanded
 from ..engine.adversary_plugin import OwnAdversary
-from ..engine.clock import Clock, Scheduler
+from ..engine.clock import Scheduler
 from ..engine.context import RunContext
 from ..engine.directory import RunStore
 from ..engine.findings import Ending
@@ -28,6 +28,7 @@ from ..engine.network import open_network
 from ..engine.nodes import judging_node
 from ..engine.plan import RunPlan, plan_of
 from ..engine.resume_point import Barrier
+from ..engine.simpy_clock import SimpyClock
 from ..engine.trace import TraceWriter, Word
 from .barriers import is_over, judge_again, links_after
 from .bootstrap import Coalition, batch_training_of, files_key
@@ -110,7 +111,7 @@ class _Simulation:
         self._rounds = RoundNumbers()
         self._verifier = Verifier(coalition.chain_id)
         self._plan = plan = _plan_of(scenario, coalition, self._rounds)
-        self._clock = Clock(0 if barrier is None else barrier.time_us)
+        self._clock = SimpyClock(0 if barrier is None else barrier.time_us)
         network = open_network(self._clock, links_after(plan.links, barrier))
         self._meter = TrafficMeter(
             network, self._rounds.of, self._overhear, sealed=scenario.seals_messages
@@ -281,7 +282,7 @@ class _Followed:
         return outputs
 
 
-def _run(clock: Clock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped) -> End:
+def _run(clock: SimpyClock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped) -> End:
     """Run events until none is new, the time is up, or a signal arrives.
 
     Once the correct hospitals are done, the others get one proposal timeout: messages in flight

@@ -17,6 +17,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..adversaries.fault_model import awaited_instances
 from ..engine.adversary_plugin import OwnAdversary
+from ..engine.calendar_clock import CalendarClock
 from ..engine.clock import Clock
 from ..engine.context import RunContext
 from ..engine.findings import NOBODY
@@ -45,10 +46,12 @@ def run_trial(trial: Trial, hear: Hear | None = None) -> TrialOutcome:
     return run_events(trial, hear) if outcome is None else outcome
 
 
-def run_events(trial: Trial, hear: Hear | None = None) -> TrialOutcome:
-    """Run a trial event by event; see `run_trial`."""
+def run_events(
+    trial: Trial, hear: Hear | None = None, *, clock: Clock | None = None
+) -> TrialOutcome:
+    """Run a trial event by event, on a calendar queue unless another new `clock` is passed."""
     with without_collector():
-        return _run(trial, hear)
+        return _run(trial, hear, clock or CalendarClock())
 
 
 @contextmanager
@@ -63,8 +66,7 @@ def without_collector() -> Iterator[None]:
             gc.enable()
 
 
-def _run(trial: Trial, hear: Hear | None) -> TrialOutcome:
-    clock = Clock()
+def _run(trial: Trial, hear: Hear | None, clock: Clock) -> TrialOutcome:
     quiet = [False]
 
     def time_up() -> None:

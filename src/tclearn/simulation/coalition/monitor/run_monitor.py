@@ -18,8 +18,8 @@ from tclearn.ledger.evidence.verify import (
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import UpdateEntry
 
-from ...engine.clock import Clock
 from ...engine.directory import RunStore
+from ...engine.simpy_clock import SimpyClock
 from ..learning.update_log import Origin
 from ..outcome import RoundRow
 from ..state.shared import RunSegment
@@ -36,7 +36,7 @@ Progress = Callable[[RoundRow], None]
 class RunMonitor:
     """Observes the hospitals: keeps rows, checks invariants, reports progress."""
 
-    clock: Clock
+    clock: SimpyClock
     stall: StallDetector
     checker: InvariantChecker
     recorder: Recorder

@@ -12,8 +12,8 @@ scheduled change.
 from collections.abc import Callable
 from math import ceil, log
 
-from ...engine.clock import Clock
 from ...engine.plan import RunPlan
+from ...engine.simpy_clock import SimpyClock
 
 REST_US = 1_000_000
 """The time after a new message in which no stall is searched for, to save work."""
@@ -24,7 +24,7 @@ UNHEARD = 1e-12
 class StallDetector:
     """Detects that only retransmissions remain."""
 
-    def __init__(self, clock: Clock, plan: RunPlan, loss: Callable[[], float]) -> None:
+    def __init__(self, clock: SimpyClock, plan: RunPlan, loss: Callable[[], float]) -> None:
         """Take `loss`, the probability of losing a message for good on the worst link."""
         self._clock = clock
         self._loss = loss

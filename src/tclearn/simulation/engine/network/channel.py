@@ -9,19 +9,14 @@ retransmissions; TCP_RTO_MAX: 120 s). Partial synchrony: C. Dwork, N. Lynch, L. 
 Consensus in the presence of partial synchrony, JACM 35, 1988, section 2.3; page 305, remark 2.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import repeat
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import Any, Final, Protocol
 
-import simpy
-from simpy.events import NORMAL
-
+from ..clock import Scheduler, Target
 from .delays import at_least_one
 from .partitions import Cut, RoundFirewall, Rounds, release_us
-
-if TYPE_CHECKING:
-    from simpy.events import EventCallbacks
 
 RETRIES_MAX: Final = 15
 """The number of retransmissions before a message is given up."""
@@ -69,21 +64,6 @@ class Traffic:
         )
 
 
-class Arrival:
-    """A message in flight, with the minimum that simpy's ``step`` needs of an event.
-
-    A simpy ``Timeout`` has its own dictionary and list of callbacks, which cost as much as the rest
-    of a delivery. The queue, and so the order of events, is simpy's.
-    """
-
-    __slots__ = ("callbacks", "message")
-    _ok = True
-
-    def __init__(self, callbacks: "EventCallbacks", message: Any) -> None:
-        self.callbacks = callbacks
-        self.message = message
-
-
 class Channel(Protocol):
     """One direction between two instances."""
 
@@ -98,29 +78,17 @@ class Channel(Protocol):
         """Return the traffic so far."""
 
 
-def _deliverer(receive: Callable[[str, Any], None], sender: str) -> "EventCallbacks":
-    """Return the callbacks that all arrivals of a channel share; simpy never changes them."""
-
-    def deliver(arrival: Any) -> None:
-        receive(sender, arrival.message)
-
-    return (deliver,)  # type: ignore[return-value]  # simpy only walks through them
-
-
 class ReliableChannel:
     """A channel that delays messages and does nothing else to them."""
 
-    __slots__ = ("_callbacks", "_delays", "_message_count", "_schedule", "_size_bytes")
+    __slots__ = ("_clock", "_delays", "_message_count", "_receive", "_sender", "_size_bytes")
 
     def __init__(
-        self,
-        env: simpy.Environment,
-        sender: str,
-        receive: Callable[[str, Any], None],
-        delays: Iterator[int],
+        self, clock: Scheduler, sender: str, receive: Target, delays: Iterator[int]
     ) -> None:
-        self._schedule: Callable[[Any, Any, int], None] = env.schedule
-        self._callbacks = _deliverer(receive, sender)
+        self._clock = clock
+        self._sender = sender
+        self._receive = receive
         self._delays = delays
         self._message_count = self._size_bytes = 0
 
@@ -133,7 +101,7 @@ class ReliableChannel:
         """Put a message on its way."""
         self._message_count += 1
         self._size_bytes += size_bytes
-        self._schedule(Arrival(self._callbacks, message), NORMAL, next(self._delays))
+        self._clock.call(next(self._delays), self._receive, self._sender, message)
 
     def traffic(self) -> Traffic:
         """Return the traffic so far."""
@@ -208,15 +176,11 @@ class FaultyChannel:
     """A channel that applies `Conditions` to its messages."""
 
     def __init__(
-        self,
-        env: simpy.Environment,
-        sender: str,
-        receive: Callable[[str, Any], None],
-        conditions: Conditions,
+        self, clock: Scheduler, sender: str, receive: Target, conditions: Conditions
     ) -> None:
-        self._env = env
-        self._schedule: Callable[[Any, Any, int], None] = env.schedule
-        self._callbacks = _deliverer(receive, sender)
+        self._clock = clock
+        self._sender = sender
+        self._receive = receive
         self._conditions = conditions
         self._last_us = 0
         self._waiting: list[tuple[int, Any, int, int]] = []
@@ -238,7 +202,7 @@ class FaultyChannel:
             if not self._passes(message, size_bytes, slot):
                 return
         for delay_us in self._delays_us(size_bytes, slot):
-            self._schedule(Arrival(self._callbacks, message), NORMAL, delay_us)
+            self._clock.call(delay_us, self._receive, self._sender, message)
 
     def traffic(self) -> Traffic:
         """Return the traffic so far."""
@@ -273,13 +237,13 @@ class FaultyChannel:
         self._waiting = [each for each in self._waiting if each[0] >= slot]
         for _, message, size_bytes, of_slot in over:
             for delay_us in self._delays_us(size_bytes, of_slot):
-                self._schedule(Arrival(self._callbacks, message), NORMAL, delay_us)
+                self._clock.call(delay_us, self._receive, self._sender, message)
 
     # Time
 
     def _delays_us(self, size_bytes: int, slot: int | None) -> list[int]:
         """Draw the delays of the copies that arrive: none, one or two."""
-        conditions, now_us = self._conditions, int(self._env.now)
+        conditions, now_us = self._conditions, self._clock.now_us
         # A value is taken from a stream for each message, whatever becomes of it, so that one
         # feature does not shift the chance of another.
         delay, more = next(conditions.delays), 0.0

@@ -1,6 +1,6 @@
 """A network over a graph of links: messages take time, get held or lost, and are counted.
 
-A message is one bare callback in simpy's queue, never a process. Time is an integer of
+A message is one scheduled call of its receiver, never a process. Time is an integer of
 microseconds, and simultaneous messages are delivered in the order sent. A scenario's network
 section defines the links, and its faults define the partitions. Each purpose and each direction of
 each pair has its own random stream, so enabling one feature does not shift the randomness of
@@ -12,7 +12,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, Generic, TypeAlias, TypeVar
 
 import numpy as np
-import simpy
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import hospital_of
@@ -20,6 +19,7 @@ from tclearn.config.network import NetworkSection
 from tclearn.config.rng import stream
 from tclearn.config.units import PPM
 
+from ..clock import Scheduler
 from .channel import Channel, Conditions, FaultyChannel, ReliableChannel, Traffic
 from .delays import LinkLatency, chances, delays_over, sampled, whole_delays_over
 from .partitions import Disturbances, cuts_between, extras_of, firewalls_between
@@ -44,7 +44,7 @@ class RoutedNetwork(Generic[Message]):
 
     def __init__(
         self,
-        env: simpy.Environment,
+        clock: Scheduler,
         graph: "nx.Graph[str]",
         section: NetworkSection,
         *,
@@ -52,7 +52,7 @@ class RoutedNetwork(Generic[Message]):
         disturbances: Disturbances | None = None,
     ) -> None:
         """Take the graph that `topology.build` made from the same section."""
-        self._env = env
+        self._clock = clock
         self._graph = graph
         self._routes = Routes(graph)
         self._section = section
@@ -137,10 +137,10 @@ class RoutedNetwork(Generic[Message]):
         channel: Channel
         if self._is_reliable(sender, receiver, route):
             delays = whole_delays_over(latencies, self._stream("network", sender, receiver))
-            channel = ReliableChannel(self._env, sender, receive, delays)
+            channel = ReliableChannel(self._clock, sender, receive, delays)
         else:
             conditions = self._conditions(sender, receiver, route, latencies)
-            channel = FaultyChannel(self._env, sender, receive, conditions)
+            channel = FaultyChannel(self._clock, sender, receive, conditions)
         self._channels[sender, receiver] = channel
         return channel
 
