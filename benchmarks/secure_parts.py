@@ -303,7 +303,7 @@ def speaking(repeat: int) -> Iterator[Row]:
     keys = SessionKeys(link, bytes(32), bytes(32))
     sender = Sender(keys, link.low)
     yield "a handshake without signatures", least(handshake, 20 * repeat), 0.5
-    record = partial(sender.seal, "block", bytes(4096))
+    record = partial(sender.encrypt, "block", bytes(4096))
     yield "a record of 4 kB", least(record, 20 * repeat), 0.02
     yield f"keys of an epoch, all members; n = {MANY}", least(making_keys, repeat), 100.0
 

@@ -67,7 +67,6 @@ class Justified:
     slot: int
     """The open slot."""
     value: Digest
-    """The value."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +109,7 @@ class TimerExpired:
     slot: int
     """The slot it was set in."""
     timer: str
-    """Its name."""
+    """The name that was given in `SetTimer`."""
 
 
 AgreementInput = Begin | Recall | Justified | Learn | Receive | TimerExpired
@@ -155,7 +154,7 @@ class CancelTimer:
     slot: int
     """The slot it was set in."""
     timer: str
-    """Its name."""
+    """The name that was given in `SetTimer`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,9 +172,7 @@ class Externalize:
     """The slot is decided."""
 
     slot: int
-    """The slot."""
     value: Digest
-    """The value decided."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,7 +182,7 @@ class Accuse:
     node: NodeId
     """The node that signed both."""
     first: Statement
-    """The statement that counted."""
+    """The statement that arrived earlier."""
     second: Statement
     """The one that contradicts it."""
 

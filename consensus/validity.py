@@ -130,9 +130,9 @@ class JudgingNode:
             case Receive():
                 return self._receive(slot, event)
             case Validated():
-                return self._validated(slot, event)
+                return self._on_validated(slot, event)
             case TimerExpired():
-                return self._expired(slot, event)
+                return self._on_timeout(slot, event)
             case Justified():
                 return self.justify(event)
 
@@ -157,7 +157,7 @@ class JudgingNode:
                     slot.proposals.append(statement)
                     said_again.append(Broadcast(statement))
                 case Verdict():
-                    self._take(slot, self._node, statement)
+                    self._count_verdict(slot, self._node, statement)
                     said_again.append(Broadcast(statement))
                     said_again.append(self._verdict_timer(slot))
                 case _:
@@ -178,7 +178,7 @@ class JudgingNode:
         ask = AskValidation(slot.slot, proposal.candidate)
         return (Record(proposal), Broadcast(proposal), ask)
 
-    def _validated(self, slot: _Slot, event: Validated) -> tuple[Output, ...]:
+    def _on_validated(self, slot: _Slot, event: Validated) -> tuple[Output, ...]:
         stale = event.slot != slot.slot or self._node in slot.verdicts
         if stale or not slot.proposals or slot.proposals[0].candidate != event.candidate:
             return ()
@@ -187,7 +187,7 @@ class JudgingNode:
         )
         return self._state_verdict(slot, verdict)
 
-    def _expired(self, slot: _Slot, event: TimerExpired) -> tuple[Output, ...]:
+    def _on_timeout(self, slot: _Slot, event: TimerExpired) -> tuple[Output, ...]:
         if event.timer not in (PROPOSAL_TIMER, VERDICT_TIMER):
             return self._agreement.step(event)
         if event.slot != slot.slot:
@@ -231,23 +231,23 @@ class JudgingNode:
         return (*accusation, *ask, *self._justify(slot))
 
     def _receive_verdict(self, slot: _Slot, sender: NodeId, verdict: Verdict) -> tuple[Output, ...]:
-        said = slot.verdicts.get(sender, ())
-        if verdict in said:
+        earlier = slot.verdicts.get(sender, ())
+        if verdict in earlier:
             return ()
-        accusation = _accuse(sender, said, verdict)
+        accusation = _accuse(sender, earlier, verdict)
         judgement = (verdict.candidate, verdict.accept)
         alike = slot.judges.get(judgement, 0)
-        if alike & self._trust.bits[sender] or (len(said) >= FACES_MAX and not alike):
+        if alike & self._trust.bits[sender] or (len(earlier) >= FACES_MAX and not alike):
             return accusation
         # Every signed verdict counts, also a contradictory one: else a faulty node could justify a
         # value at some of us only.
-        self._take(slot, sender, verdict)
-        if not self._suffice(slot, judgement):
+        self._count_verdict(slot, sender, verdict)
+        if not self._is_decisive(slot, judgement):
             return accusation  # most verdicts justify nothing yet
         return (*accusation, *self._justify(slot))
 
     def _state_verdict(self, slot: _Slot, verdict: Verdict) -> tuple[Output, ...]:
-        self._take(slot, self._node, verdict)
+        self._count_verdict(slot, self._node, verdict)
         timer = self._verdict_timer(slot)
         return (Record(verdict), Broadcast(verdict), timer, *self._justify(slot))
 
@@ -260,30 +260,30 @@ class JudgingNode:
             return ()
         new = tuple(self._newly_justified(slot))
         slot.justified.update(new)
-        outputs = [*self._show(slot)] if slot.too_late else []
+        outputs = [*self._resend_verdict(slot)] if slot.too_late else []
         for value in new:
             outputs.extend(self.justify(Justified(slot.slot, value)))
         return tuple(outputs)
 
     def _newly_justified(self, slot: _Slot) -> Iterator[Digest]:
         """The new values that the verdicts justify under this node's own quorum set."""
-        known = slot.justified
-        if slot.absent not in known and (
-            slot.too_late or self._suffice(slot, (NO_CANDIDATE, False))
+        justified = slot.justified
+        if slot.absent not in justified and (
+            slot.too_late or self._is_decisive(slot, (NO_CANDIDATE, False))
         ):
             yield slot.absent
         for value, _, judgement in slot.outcomes():
-            if value not in known and self._suffice(slot, judgement):
+            if value not in justified and self._is_decisive(slot, judgement):
                 yield value
 
-    def _suffice(self, slot: _Slot, judgement: _Judgement) -> bool:
+    def _is_decisive(self, slot: _Slot, judgement: _Judgement) -> bool:
         """Whether a quorum accepts with this verdict, or a blocking set rejects with it."""
         judges = slot.judges.get(judgement, 0)
         _, accept = judgement
         test = self._trust.convinces if accept else self._trust.blocks
         return test(self._node, judges)
 
-    def _show(self, slot: _Slot) -> tuple[Output, ...]:
+    def _resend_verdict(self, slot: _Slot) -> tuple[Output, ...]:
         """Resend this node's verdict, with the statements that justify its values."""
         grounds: list[tuple[NodeId, Judging]] = []
         for value, proposal, judgement in slot.outcomes():
@@ -291,20 +291,20 @@ class JudgingNode:
                 slot.shown.add(value)
                 grounds += [
                     (node, verdict)
-                    for node, said in slot.verdicts.items()
-                    for verdict in said
+                    for node, verdicts in slot.verdicts.items()
+                    for verdict in verdicts
                     if node != self._node and (verdict.candidate, verdict.accept) == judgement
                 ]
                 grounds.append((slot.leader, proposal))
         own = slot.verdicts[self._node][0]
         return (Broadcast(own, tuple(dict.fromkeys(grounds))),) if grounds else ()
 
-    def _take(self, slot: _Slot, node: NodeId, verdict: Verdict) -> None:
+    def _count_verdict(self, slot: _Slot, node: NodeId, verdict: Verdict) -> None:
         slot.verdicts.setdefault(node, []).append(verdict)
         judgement = (verdict.candidate, verdict.accept)
         slot.judges[judgement] = slot.judges.get(judgement, 0) | self._trust.bits[node]
 
 
-def _accuse(node: NodeId, said: Sequence[Statement], statement: Statement) -> tuple[Output, ...]:
+def _accuse(node: NodeId, earlier: Sequence[Statement], statement: Statement) -> tuple[Output, ...]:
     """An accusation, if the node has signed another statement of this kind before."""
-    return (Accuse(node, said[0], statement),) if said else ()
+    return (Accuse(node, earlier[0], statement),) if earlier else ()

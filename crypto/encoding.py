@@ -91,10 +91,14 @@ def _encode(values: Sequence[Any], depth: int, write: Callable[[bytes], None]) -
         if kind is str:
             write(_encode_short_text(value) if len(value) < 24 else _encode_text(value))
         elif kind is bytes:
-            write(_head(_BYTES, len(value)))
+            write(_encode_head(_BYTES, len(value)))
             write(value)
         elif kind is int:
-            write(_head(_UNSIGNED, value) if value >= 0 else _head(_NEGATIVE, -1 - value))
+            write(
+                _encode_head(_UNSIGNED, value)
+                if value >= 0
+                else _encode_head(_NEGATIVE, -1 - value)
+            )
         elif kind is Encoded:
             write(value.data)
         elif kind is bool or value is None:
@@ -102,16 +106,16 @@ def _encode(values: Sequence[Any], depth: int, write: Callable[[bytes], None]) -
         elif depth == DEPTH_MAX:
             raise EncodingError(f"expected at most {DEPTH_MAX} nested arrays and maps, found more")
         elif kind is list or kind is tuple:
-            write(_head(_ARRAY, len(value)))
+            write(_encode_head(_ARRAY, len(value)))
             _encode(value, depth + 1, write)
         elif kind is dict:
-            write(_head(_MAP, len(value)))
+            write(_encode_head(_MAP, len(value)))
             pairs: list[Value] = []
             for key in (_sorted_few_keys if len(value) < 24 else _sorted_keys)(tuple(value)):
                 pairs += key, value[key]
             _encode(pairs, depth + 1, write)
         else:
-            raise _unencodable(value)
+            raise _unencodable_error(value)
 
 
 @lru_cache
@@ -122,16 +126,16 @@ def _kind_of(other: type) -> type:
     return next((kind for kind in other.__mro__ if kind in _KINDS), other)
 
 
-def _unencodable(value: object) -> EncodingError:
-    found = type(value).__name__
-    advice = "; hash an integer instead, of millionths for example" if found == "float" else ""
+def _unencodable_error(value: object) -> EncodingError:
+    type_name = type(value).__name__
+    advice = "; hash an integer instead, of millionths for example" if type_name == "float" else ""
     return EncodingError(
-        f"expected null, bool, int, bytes, str, list, tuple or a mapping, found {found}{advice}"
+        f"expected null, bool, int, bytes, str, list, tuple or a mapping, found {type_name}{advice}"
     )
 
 
 @lru_cache(_HEADS_MAX)
-def _head(major: int, argument: int) -> bytes:
+def _encode_head(major: int, argument: int) -> bytes:
     """Return a head: the major type and the argument in its shortest form."""
     kind = major << 5
     if argument < 24:
@@ -154,7 +158,7 @@ def _encode_text(value: str) -> bytes:
         raise EncodingError(
             f"expected text that UTF-8 can carry, found a surrogate at character {error.start}"
         ) from None
-    return _head(_TEXT, len(text)) + text
+    return _encode_head(_TEXT, len(text)) + text
 
 
 def _encode_key(key: str) -> bytes:
@@ -173,7 +177,7 @@ _sorted_few_keys = lru_cache(_sorted_keys)  # records of one kind have the same 
 
 
 @dataclass(slots=True)
-class _Reading:
+class _DecoderState:
     """The state of one call of `decode`."""
 
     room: int
@@ -199,11 +203,11 @@ def decode(data: bytes, *, size_max: int = SIZE_MAX, known: KnownItems | None = 
     # The readers below never look for the end. Past it a head is an IndexError, and a slice comes
     # out short while the offset after it lies past the end: both are the one case named here.
     try:
-        value, end = _decode(data, 0, 0, _Reading(CONTAINERS_MAX, known))
+        value, end = _decode(data, 0, 0, _DecoderState(CONTAINERS_MAX, known))
     except IndexError:
         value, end = None, len(data) + 1
     if end > len(data):
-        raise _refusal(data, 0, end, "an encoding")
+        raise _decoding_error(data, 0, end, "an encoding")
     if end < len(data):
         raise EncodingError(f"offset {end}: expected the end, found {len(data) - end} bytes more")
     return value
@@ -220,7 +224,7 @@ def is_cut_short(data: bytes) -> bool:
     return False
 
 
-def _decode(data: bytes, start: int, depth: int, reading: _Reading) -> tuple[Value, int]:
+def _decode(data: bytes, start: int, depth: int, reading: _DecoderState) -> tuple[Value, int]:
     """Read the value at an offset; return it and the offset after it."""
     head = data[start]
     major, argument, at = head >> 5, head & 0x1F, start + 1
@@ -229,7 +233,7 @@ def _decode(data: bytes, start: int, depth: int, reading: _Reading) -> tuple[Val
             return _WHOLE[head], at
         raise EncodingError(f"offset {start}: expected no float or tag, found {head:#04x}")
     if argument > 23:
-        argument, at = _argument(data, start)
+        argument, at = _read_argument(data, start)
     if major == _BYTES:
         end = at + argument
         return data[at:end], end
@@ -238,7 +242,7 @@ def _decode(data: bytes, start: int, depth: int, reading: _Reading) -> tuple[Val
         try:
             return str(data[at:end], "utf-8"), end
         except UnicodeDecodeError:
-            raise _refusal(data, start, end, "text in UTF-8") from None
+            raise _decoding_error(data, start, end, "text in UTF-8") from None
     if major == _UNSIGNED:
         return argument, at
     if major == _NEGATIVE:
@@ -254,12 +258,12 @@ def _decode(data: bytes, start: int, depth: int, reading: _Reading) -> tuple[Val
 
 
 def _decode_array(
-    data: bytes, at: int, count: int, depth: int, reading: _Reading
+    data: bytes, at: int, count: int, depth: int, reading: _DecoderState
 ) -> tuple[list[Value], int]:
-    items, known = [], reading.known
+    items, cache = [], reading.known
     for _ in range(count):
-        if known is not None and data[at] >> 5 == _MAP:
-            item, at = _decode_once(data, at, depth, reading, known)
+        if cache is not None and data[at] >> 5 == _MAP:
+            item, at = _decode_once(data, at, depth, reading, cache)
         else:
             item, at = _decode(data, at, depth, reading)
         items.append(item)
@@ -267,21 +271,21 @@ def _decode_array(
 
 
 def _decode_once(
-    data: bytes, at: int, depth: int, reading: _Reading, known: KnownItems
+    data: bytes, at: int, depth: int, reading: _DecoderState, cache: KnownItems
 ) -> tuple[Value, int]:
     """As `_decode`, for an item that may have been read before."""
-    item, room = known.find(data, at, depth), reading.room
+    item, room = cache.find(data, at, depth), reading.room
     if item is not None and item.container_count <= room:
         reading.room -= item.container_count
         return item.value, at + len(item.encoding)
     value, end = _decode(data, at, depth, reading)
     if end <= len(data) and end - at in ITEM_SIZES:
-        known.keep(KnownItem(data[at:end], value, depth, room - reading.room))
+        cache.keep(KnownItem(data[at:end], value, depth, room - reading.room))
     return value, end
 
 
 def _decode_map(
-    data: bytes, at: int, count: int, depth: int, reading: _Reading
+    data: bytes, at: int, count: int, depth: int, reading: _DecoderState
 ) -> tuple[dict[str, Value], int]:
     entries: dict[str, Value] = {}
     previous = b""
@@ -296,11 +300,11 @@ def _decode_map(
                 key = str(data[start:end], "utf-8")
             encoded = data[at:end]
             if encoded <= previous:
-                raise _refusal(data, at, end, "a key that sorts after the last one")
+                raise _decoding_error(data, at, end, "a key that sorts after the last one")
             previous = encoded
             entries[key], at = _decode(data, end, depth, reading)
     except UnicodeDecodeError:
-        raise _refusal(data, at, end, "text in UTF-8") from None
+        raise _decoding_error(data, at, end, "text in UTF-8") from None
     return entries, at
 
 
@@ -308,7 +312,7 @@ def _text_bounds(data: bytes, start: int) -> tuple[int, int]:
     """Read the head of a text at an offset; return where its bytes begin and end."""
     if data[start] >> 5 != _TEXT:
         raise EncodingError(f"offset {start}: expected text, found {data[start]:#04x}")
-    size, at = _argument(data, start)
+    size, at = _read_argument(data, start)
     return at, at + size
 
 
@@ -317,7 +321,7 @@ def _short_key(encoded: bytes) -> str:
     return str(encoded[1:], "utf-8")
 
 
-def _argument(data: bytes, start: int) -> tuple[int, int]:
+def _read_argument(data: bytes, start: int) -> tuple[int, int]:
     """Read the argument of the head at an offset; return it and the offset after it."""
     information, at = data[start] & 0x1F, start + 1
     if information < 24:
@@ -330,11 +334,11 @@ def _argument(data: bytes, start: int) -> tuple[int, int]:
     end = at + width
     argument = int.from_bytes(data[at:end])
     if argument < least:
-        raise _refusal(data, start, end, f"the shortest form of {argument}")
+        raise _decoding_error(data, start, end, f"the shortest form of {argument}")
     return argument, end
 
 
-def _refusal(data: bytes, start: int, end: int, expected: str) -> EncodingError:
+def _decoding_error(data: bytes, start: int, end: int, expected: str) -> EncodingError:
     """The error for an unexpected value between two offsets, or for data that end there."""
     if end > len(data):
         return CutShortError(f"offset {len(data)}: expected more bytes, found the end")

@@ -24,18 +24,18 @@ _NONCE: Final = bytes(12)
 
 
 def seal_file(key: bytes, name: Digest, content: bytes) -> bytes:
-    """Seal a content whose digest is ``name``."""
+    """Encrypt a content whose digest is ``name``."""
     return _cipher(key, name).encrypt(_NONCE, content, None)
 
 
-def open_file(key: bytes, name: Digest, sealed: bytes) -> bytes:
+def open_file(key: bytes, name: Digest, ciphertext: bytes) -> bytes:
     """Decrypt an encrypted file.
 
     Raises:
         SealedFileError: It was encrypted under another key or name, or altered.
     """
     try:
-        return _cipher(key, name).decrypt(_NONCE, sealed, None)
+        return _cipher(key, name).decrypt(_NONCE, ciphertext, None)
     except InvalidTag:
         raise SealedFileError(f"expected a file that this key decrypts to {name.hex()}") from None
 

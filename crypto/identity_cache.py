@@ -19,17 +19,17 @@ def once_per_object(count_max: int) -> Callable[[Callable[[_A], _R]], Callable[[
     """Remember the results for up to `count_max` objects; exceptions are not remembered."""
 
     def decorate(function: Callable[[_A], _R]) -> Callable[[_A], _R]:
-        known: dict[int, tuple[_A, _R]] = {}  # holds each object, so that its id is not reused
+        cache: dict[int, tuple[_A, _R]] = {}  # holds each object, so that its id is not reused
 
         @wraps(function)
         def remembering(argument: _A) -> _R:
-            found = known.get(id(argument))
-            if found is None:
-                found = argument, function(argument)
-                if len(known) >= count_max:
-                    known.clear()
-                known[id(argument)] = found
-            return found[1]
+            entry = cache.get(id(argument))
+            if entry is None:
+                entry = argument, function(argument)
+                if len(cache) >= count_max:
+                    cache.clear()
+                cache[id(argument)] = entry
+            return entry[1]
 
         return remembering
 

@@ -101,19 +101,19 @@ def consistency_proof(leaf_hashes: Sequence[Digest], size1: int) -> tuple[Digest
         MerkleError: The prefix is empty or longer than the whole.
     """
     _check_prefix(size1, len(leaf_hashes))
-    return _subproof(leaf_hashes, size1, known=True)
+    return _subproof(leaf_hashes, size1, root_known=True)
 
 
-def _subproof(leaf_hashes: Sequence[Digest], m: int, *, known: bool) -> tuple[Digest, ...]:
-    """SUBPROOF(m, D_n, b); ``known`` is b: the verifier has the root of the first m leaves."""
+def _subproof(leaf_hashes: Sequence[Digest], m: int, *, root_known: bool) -> tuple[Digest, ...]:
+    """SUBPROOF(m, D_n, b); ``root_known`` is b: the verifier has the root of the first m leaves."""
     n = len(leaf_hashes)
     if m == n:
-        return () if known else (merkle_root(leaf_hashes),)
+        return () if root_known else (merkle_root(leaf_hashes),)
     k = _split(n)
     left, right = leaf_hashes[:k], leaf_hashes[k:]
     if m <= k:
-        return (*_subproof(left, m, known=known), merkle_root(right))
-    return (*_subproof(right, m - k, known=False), merkle_root(left))
+        return (*_subproof(left, m, root_known=root_known), merkle_root(right))
+    return (*_subproof(right, m - k, root_known=False), merkle_root(left))
 
 
 def verify_inclusion(
@@ -141,7 +141,7 @@ def verify_inclusion(
         fn, sn = fn >> 1, sn >> 1
     if sn != 0:
         raise MerkleError(f"expected a longer inclusion proof, found {len(proof)} hashes")
-    _check_root(f"{size} leaves by inclusion of leaf {index}", expected=root, found=r)
+    _check_root(f"{size} leaves by inclusion of leaf {index}", expected=root, actual=r)
 
 
 def verify_consistency(
@@ -158,7 +158,7 @@ def verify_consistency(
     if size1 == size2:
         if proof:
             raise MerkleError(f"expected no hashes between equal sizes, found {len(proof)}")
-        _check_root(f"{size1} leaves", expected=root1, found=root2)
+        _check_root(f"{size1} leaves", expected=root1, actual=root2)
         return
     if not proof:
         raise MerkleError(f"expected a proof from size {size1} to size {size2}, found no hashes")
@@ -182,8 +182,8 @@ def verify_consistency(
         fn, sn = fn >> 1, sn >> 1
     if sn != 0:
         raise MerkleError(f"expected a longer consistency proof, found {len(proof)} hashes")
-    _check_root(f"the first {size1} leaves", expected=root1, found=fr)
-    _check_root(f"all {size2} leaves", expected=root2, found=sr)
+    _check_root(f"the first {size1} leaves", expected=root1, actual=fr)
+    _check_root(f"all {size2} leaves", expected=root2, actual=sr)
 
 
 def _split(n: int) -> int:
@@ -201,6 +201,6 @@ def _check_size(what: str, value: Digest) -> None:
         raise MerkleError(f"{what}: expected {DIGEST_SIZE} bytes, found {len(value)}")
 
 
-def _check_root(of: str, *, expected: Digest, found: Digest) -> None:
-    if found != expected:
-        raise MerkleError(f"root of {of}: expected {expected.hex()}, found {found.hex()}")
+def _check_root(of: str, *, expected: Digest, actual: Digest) -> None:
+    if actual != expected:
+        raise MerkleError(f"root of {of}: expected {expected.hex()}, found {actual.hex()}")

@@ -106,14 +106,17 @@ def _split(data: bytes) -> tuple[dict[str, dict[str, Any]], bytes]:
         raise TensorFileError("expected a header that begins with { and ends with } and spaces")
     try:
         header = json.loads(
-            text.decode(), object_pairs_hook=_unique, parse_constant=_refuse, parse_float=_refuse
+            text.decode(),
+            object_pairs_hook=_build_unique_object,
+            parse_constant=_refuse,
+            parse_float=_refuse,
         )
     except (ValueError, RecursionError) as error:  # JSONDecodeError, UnicodeDecodeError are the one
         raise TensorFileError(f"expected a header in JSON: {error}") from None
     return header, data[_PREFIX_SIZE + size :]
 
 
-def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+def _build_unique_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Make a JSON object, which Python would otherwise do with duplicate keys as well."""
     result = dict(pairs)
     if len(result) != len(pairs):
@@ -156,6 +159,6 @@ def _entry(name: str, entry: Mapping[str, Any], raw: bytes) -> TensorEntry:
     return TensorEntry(name, dtype, tuple(shape), raw)
 
 
-def _is_sizes(found: Any) -> bool:
+def _is_sizes(value: Any) -> bool:
     """Return whether this is a list of lengths; ``True`` is refused, though it is an int."""
-    return isinstance(found, list) and all(type(n) is int and 0 <= n <= LENGTH_MAX for n in found)
+    return isinstance(value, list) and all(type(n) is int and 0 <= n <= LENGTH_MAX for n in value)

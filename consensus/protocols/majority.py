@@ -77,7 +77,7 @@ class MajorityNode:
             raise ProtocolError("expected Begin before any other input")
         match event:
             case Justified():
-                return self._justified(slot, event)
+                return self._on_justified(slot, event)
             case Receive():
                 return self._receive(slot, event)
             case Recall():
@@ -85,7 +85,7 @@ class MajorityNode:
             case Learn() | TimerExpired():
                 return ()  # declared quorum sets count, and nothing is waited for
 
-    def _justified(self, slot: _Slot, event: Justified) -> tuple[Output, ...]:
+    def _on_justified(self, slot: _Slot, event: Justified) -> tuple[Output, ...]:
         if event.slot != slot.slot or self._node in slot.votes:
             return ()
         vote = Vote(slot.slot, event.value)

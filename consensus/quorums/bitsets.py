@@ -33,26 +33,26 @@ class SliceMask:
 
 def is_slice(mask: SliceMask, members: int) -> bool:
     """Whether ``members`` satisfies at least ``threshold`` entries."""
-    found = (mask.validators & members).bit_count()
-    if found >= mask.threshold:
+    count = (mask.validators & members).bit_count()
+    if count >= mask.threshold:
         return True
     for inner in mask.inner_sets:
         if is_slice(inner, members):
-            found += 1
-            if found >= mask.threshold:
+            count += 1
+            if count >= mask.threshold:
                 return True
     return False
 
 
 def is_blocking(mask: SliceMask, members: int) -> bool:
     """Whether ``members`` hits every slice."""
-    found = (mask.validators & members).bit_count()
-    if found >= mask.blocking:
+    count = (mask.validators & members).bit_count()
+    if count >= mask.blocking:
         return True
     for inner in mask.inner_sets:
         if is_blocking(inner, members):
-            found += 1
-            if found >= mask.blocking:
+            count += 1
+            if count >= mask.blocking:
                 return True
     return False
 
@@ -69,10 +69,10 @@ def _places(mask: SliceMask) -> Iterable[int]:
 
 
 def _everyone(mask: SliceMask) -> int:
-    found = 0
+    nodes = 0
     for place in _places(mask):
-        found |= place
-    return found
+        nodes |= place
+    return nodes
 
 
 def greatest_quorum_mask(members: int, claims: Iterable[tuple[SliceMask, int]]) -> int:
@@ -83,12 +83,12 @@ def greatest_quorum_mask(members: int, claims: Iterable[tuple[SliceMask, int]]) 
     """
     held = [(mask, nodes & members) for mask, nodes in claims if nodes & members]
     while True:
-        kept = 0
+        satisfied = 0
         for _, nodes in held:
-            kept |= nodes
-        still = [(mask, nodes) for mask, nodes in held if is_slice(mask, kept)]
+            satisfied |= nodes
+        still = [(mask, nodes) for mask, nodes in held if is_slice(mask, satisfied)]
         if len(still) == len(held):
-            return kept
+            return satisfied
         held = still
 
 
@@ -105,14 +105,14 @@ class Trust:
         """Digest of the quorum set that each node declares."""
         self.masks: Mapping[Digest, SliceMask]
         """Every declared quorum set by its digest."""
-        known: dict[int, Digest] = {}
+        digest_by_id: dict[int, Digest] = {}
         masks: dict[Digest, SliceMask] = {}
         digests: dict[NodeId, Digest] = {}
         for node in self.nodes:
             quorum_set = quorum_sets[node]
-            name = known.get(id(quorum_set))
+            name = digest_by_id.get(id(quorum_set))
             if name is None:
-                name = known[id(quorum_set)] = quorum_set_digest(quorum_set)
+                name = digest_by_id[id(quorum_set)] = quorum_set_digest(quorum_set)
                 masks[name] = self.compile(quorum_set)
             digests[node] = name
         self.digests, self.masks = digests, masks
@@ -141,10 +141,10 @@ class Trust:
 
     def members(self, nodes: Iterable[NodeId]) -> int:
         """The bits of some nodes; those that are not known have none."""
-        found = 0
+        mask = 0
         for node in nodes:
-            found |= self.bits.get(node, 0)
-        return found
+            mask |= self.bits.get(node, 0)
+        return mask
 
     def names(self, members: int) -> tuple[NodeId, ...]:
         """The nodes whose bits are set, sorted."""

@@ -13,13 +13,13 @@ COPY_OVERHEAD: Final = OVERHEAD + 32 + 16
 """Bytes that each receiver gets beyond the message: the key in a record, and a tag."""
 
 _NONCE: Final = bytes(12)
-"""A key seals one message."""
+"""A fixed nonce is safe, because each key encrypts one message."""
 
 
 def seal_for_all(
     senders: Sequence[Sender], kind: str, data: bytes, key: bytes
 ) -> tuple[bytes, tuple[bytes, ...]]:
-    """Seal a message to all receivers of some sessions.
+    """Encrypt a message to all receivers of some sessions.
 
     Args:
         senders: This member's end of each session.
@@ -30,18 +30,18 @@ def seal_for_all(
     Returns:
         The ciphertext for all receivers, and the additional record for each.
     """
-    sealed = ChaCha20Poly1305(key).encrypt(_NONCE, data, kind.encode())
-    return sealed, tuple(sender.seal(kind, key) for sender in senders)
+    ciphertext = ChaCha20Poly1305(key).encrypt(_NONCE, data, kind.encode())
+    return ciphertext, tuple(sender.encrypt(kind, key) for sender in senders)
 
 
-def open_broadcast(receiver: Receiver, kind: str, record: bytes, sealed: bytes) -> bytes:
+def open_broadcast(receiver: Receiver, kind: str, record: bytes, ciphertext: bytes) -> bytes:
     """Decrypt a broadcast message, using one receiver's record.
 
     Raises:
         ChannelError: The record is refused, or the message is not the one that it belongs to.
     """
-    key = receiver.open(kind, record)
+    key = receiver.decrypt(kind, record)
     try:
-        return ChaCha20Poly1305(key).decrypt(_NONCE, sealed, kind.encode())
+        return ChaCha20Poly1305(key).decrypt(_NONCE, ciphertext, kind.encode())
     except (InvalidTag, ValueError):
         raise ChannelError(f"expected the {kind} that this record belongs to") from None

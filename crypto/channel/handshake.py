@@ -1,7 +1,7 @@
 """The handshake of a session: a signed key exchange of two messages.
 
     1  low  -> high   offer: chain, epoch, both names, a fresh KEM key          signed by low
-    2  high -> low    answer: digest of the offer, 32 bytes sealed to that key  signed by high
+    2  high -> low    answer: digest of the offer, 32 bytes encrypted to it     signed by high
 
 The member whose name sorts first begins. The keys of both directions derive from the 32 bytes and
 the two messages. The ephemeral key is discarded after the answer, so no stored key decrypts the
@@ -122,13 +122,13 @@ def answer(
     Raises:
         ChannelError: The offer is malformed, of another session, or not signed by that key.
     """
-    *found, raw = _signed_fields(offered, OFFER_LABEL, offerer, link.low)
-    if found != link.fields or not isinstance(raw, bytes):
-        raise ChannelError(f"expected an offer of {_name(link)}, found one of {found[1:]}")
+    *link_fields, raw = _verify_fields(offered, OFFER_LABEL, offerer, link.low)
+    if link_fields != link.fields or not isinstance(raw, bytes):
+        raise ChannelError(f"expected an offer of {_name(link)}, found one of {link_fields[1:]}")
     about = digest_encoded(OFFER_LABEL, offered)
     fields = [about, seal(KemPublicKey(link.suite, raw), [ANSWER_LABEL, about], secret)]
     message = encode([*fields, sign_value(signer, ANSWER_LABEL, fields)])
-    return message, _keys(link, secret, offered, message)
+    return message, _derive_keys(link, secret, offered, message)
 
 
 def accept(pending: PendingSession, answered: bytes, answerer: PublicKey) -> SessionKeys:
@@ -140,17 +140,17 @@ def accept(pending: PendingSession, answered: bytes, answerer: PublicKey) -> Ses
             accepted, the offer is spent.
     """
     link = pending.link
-    fields = _signed_fields(answered, ANSWER_LABEL, answerer, link.high)
+    fields = _verify_fields(answered, ANSWER_LABEL, answerer, link.high)
     about = digest_encoded(OFFER_LABEL, pending.message)
     if len(fields) != 2 or fields[0] != about or not isinstance(fields[1], bytes):
         raise ChannelError(f"expected an answer to this offer of {_name(link)}, found another")
     secret = open_sealed(pending.take_key(), [ANSWER_LABEL, about], fields[1])
     if len(secret) != SECRET_SIZE:
         raise ChannelError(f"expected a secret of {SECRET_SIZE} bytes, found {len(secret)}")
-    return _keys(link, secret, pending.message, answered)
+    return _derive_keys(link, secret, pending.message, answered)
 
 
-def _signed_fields(message: bytes, label: str, key: PublicKey, node: NodeId) -> list[Value]:
+def _verify_fields(message: bytes, label: str, key: PublicKey, node: NodeId) -> list[Value]:
     """Return the fields of a message whose last one is the signature of the others."""
     try:
         value = decode(message, size_max=MESSAGE_SIZE_MAX)
@@ -162,7 +162,7 @@ def _signed_fields(message: bytes, label: str, key: PublicKey, node: NodeId) -> 
     return value[:-1]
 
 
-def _keys(link: Link, secret: bytes, offered: bytes, answered: bytes) -> SessionKeys:
+def _derive_keys(link: Link, secret: bytes, offered: bytes, answered: bytes) -> SessionKeys:
     transcript = digest(KEYS_LABEL, [sha256(offered), sha256(answered)])
 
     def key(sender: NodeId, receiver: NodeId) -> bytes:

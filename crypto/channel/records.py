@@ -39,7 +39,7 @@ class Sender:
         self._link, self._sender, self._next = keys.link, sender, 0
         self._cipher = ChaCha20Poly1305(keys.key_of(sender))
 
-    def seal(self, kind: str, data: bytes) -> bytes:
+    def encrypt(self, kind: str, data: bytes) -> bytes:
         """Return the next record.
 
         Raises:
@@ -51,7 +51,7 @@ class Sender:
                 f"expected at most {RECORDS_MAX} records of a session, asked for more"
             )
         self._next += 1
-        about = _about(self._link, self._sender, kind, number)
+        about = _associated_data(self._link, self._sender, kind, number)
         return _NUMBER.pack(number) + self._cipher.encrypt(_nonce(number), data, about)
 
 
@@ -64,7 +64,7 @@ class Receiver:
         self._next = 0
         self._seen = 0  # bit i: number _next - 1 - i was received
 
-    def open(self, kind: str, record: bytes) -> bytes:
+    def decrypt(self, kind: str, record: bytes) -> bytes:
         """Return the message of a record.
 
         Raises:
@@ -77,7 +77,7 @@ class Receiver:
             )
         (number,) = _NUMBER.unpack_from(record)
         self._check_number(number)
-        about = _about(self._link, self._sender, kind, number)
+        about = _associated_data(self._link, self._sender, kind, number)
         try:
             data = self._cipher.decrypt(_nonce(number), record[_NUMBER.size :], about)
         except InvalidTag:
@@ -123,22 +123,22 @@ class Channel:
         """Take new keys once the other member has used them."""
         self._offered = self._ends(keys)
 
-    def seal(self, kind: str, data: bytes) -> bytes:
+    def encrypt(self, kind: str, data: bytes) -> bytes:
         """Return the next record to the other member."""
-        return self._sender.seal(kind, data)
+        return self._sender.encrypt(kind, data)
 
-    def open(self, kind: str, record: bytes) -> bytes:
+    def decrypt(self, kind: str, record: bytes) -> bytes:
         """Return the message of a record from the other member.
 
         Raises:
             ChannelError: It decrypts neither under the current keys nor under new ones.
         """
         try:
-            return self._receiver.open(kind, record)
+            return self._receiver.decrypt(kind, record)
         except ChannelError:
             if self._offered is None:
                 raise
-            data = self._offered[1].open(kind, record)
+            data = self._offered[1].decrypt(kind, record)
         self._sender, self._receiver = self._offered
         self._offered = None
         return data
@@ -153,6 +153,6 @@ def _nonce(number: int) -> bytes:
     return bytes(4) + _NUMBER.pack(number)
 
 
-def _about(link: Link, sender: NodeId, kind: str, number: int) -> bytes:
+def _associated_data(link: Link, sender: NodeId, kind: str, number: int) -> bytes:
     receiver = link.high if sender == link.low else link.low
     return encode([link.chain, link.epoch, sender, receiver, kind, number])

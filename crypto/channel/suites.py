@@ -47,7 +47,7 @@ class Suite(StrEnum):
 
     @property
     def overhead(self) -> int:
-        """Bytes that sealing adds: the encapsulated key and a tag."""
+        """Bytes that encryption adds: the encapsulated key and a tag."""
         return self.kem.enc_length() + _TAG_SIZE
 
     @property
@@ -58,10 +58,9 @@ class Suite(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class KemPublicKey:
-    """A key to seal messages to; whether it is one is seen when it is used."""
+    """A key to encrypt messages to; it is validated only when it is used."""
 
     suite: Suite
-    """Its suite."""
     raw: bytes
     """X25519: RFC 7748. X-Wing: the key of ML-KEM-768, then that of X25519."""
 
@@ -108,7 +107,7 @@ def _hybrid_key(expanded: bytes) -> KemPrivateKey:
 
 
 def seal(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
-    """Seal a message to a key.
+    """Encrypt a message to a public key.
 
     Args:
         key: The receiver's.
@@ -119,15 +118,15 @@ def seal(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
         ChannelError: The key is invalid: wrong length or suite, not reduced, or of small order.
     """
     try:
-        loaded = _loaded(key)
+        loaded = _load_public_key(key)
         if key.suite is Suite.HYBRID and (kem := liboqs_ml_kem()) is not None:
             return x_wing.encrypt(kem, key.raw, encode(info), data)
-        return _library(key.suite).encrypt(data, loaded, encode(info))
+        return _hpke_suite(key.suite).encrypt(data, loaded, encode(info))
     except ValueError as error:
         raise ChannelError(f"expected a {key.suite} key to encrypt to: {error}") from None
 
 
-def open_sealed(key: KemPrivateKey, info: Sequence[Value], sealed: bytes) -> bytes:
+def open_sealed(key: KemPrivateKey, info: Sequence[Value], ciphertext: bytes) -> bytes:
     """Decrypt a message that was encrypted to a key.
 
     Raises:
@@ -136,16 +135,16 @@ def open_sealed(key: KemPrivateKey, info: Sequence[Value], sealed: bytes) -> byt
     suite = key.public_key.suite
     try:
         if suite is Suite.HYBRID and (kem := liboqs_ml_kem()) is not None:
-            return x_wing.decrypt(kem, key.secret, encode(info), sealed)
-        return _library(suite).decrypt(sealed, key.handle, encode(info))
+            return x_wing.decrypt(kem, key.secret, encode(info), ciphertext)
+        return _hpke_suite(suite).decrypt(ciphertext, key.handle, encode(info))
     except (InvalidTag, ValueError):
         raise ChannelError(
-            f"expected a message sealed by {suite} to this key about {info[:1]}, found one that "
+            f"expected a message encrypted by {suite} to this key about {info[:1]}, found one that "
             "fails to decrypt"
         ) from None
 
 
-def _loaded(key: KemPublicKey) -> Any:
+def _load_public_key(key: KemPublicKey) -> Any:
     if len(key.raw) != key.suite.public_key_size:
         raise ChannelError(
             f"{key.suite} key: expected {key.suite.public_key_size} bytes, found {len(key.raw)}"
@@ -158,5 +157,5 @@ def _loaded(key: KemPublicKey) -> Any:
 
 
 @cache
-def _library(suite: Suite) -> hpke.Suite:
+def _hpke_suite(suite: Suite) -> hpke.Suite:
     return hpke.Suite(suite.kem, hpke.KDF.HKDF_SHA256, hpke.AEAD.CHACHA20_POLY1305)

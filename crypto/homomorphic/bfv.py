@@ -92,14 +92,14 @@ class Packing:
 def context(plain_modulus: int) -> Any:
     """Return SEAL's context of the parameters above, and of a modulus of plaintexts."""
     seal = sealapi()
-    given = seal.EncryptionParameters(seal.SCHEME_TYPE.BFV)
-    given.set_poly_modulus_degree(DEGREE)
-    given.set_coeff_modulus(seal.CoeffModulus.Create(DEGREE, list(PRIME_BITS)))
-    given.set_plain_modulus(plain_modulus)
-    made = seal.SEALContext(given, True, seal.SEC_LEVEL_TYPE.TC128)
-    if not made.parameters_set():
-        raise HomomorphicError(f"BFV: SEAL says {made.parameters_error_message()}")
-    return made
+    seal_parameters = seal.EncryptionParameters(seal.SCHEME_TYPE.BFV)
+    seal_parameters.set_poly_modulus_degree(DEGREE)
+    seal_parameters.set_coeff_modulus(seal.CoeffModulus.Create(DEGREE, list(PRIME_BITS)))
+    seal_parameters.set_plain_modulus(plain_modulus)
+    seal_context = seal.SEALContext(seal_parameters, True, seal.SEC_LEVEL_TYPE.TC128)
+    if not seal_context.parameters_set():
+        raise HomomorphicError(f"BFV: SEAL says {seal_context.parameters_error_message()}")
+    return seal_context
 
 
 @cache
@@ -115,7 +115,7 @@ def primes() -> tuple[int, ...]:
 
 
 def modulus() -> int:
-    """Return their product."""
+    """Return the modulus q of ciphertexts: the product of their primes."""
     return math.prod(primes())
 
 
@@ -131,22 +131,22 @@ def encrypt(public_key: Any, packing: Packing, values: Ints) -> Ints:
     Raises:
         HomomorphicError: One of the integers is too large.
     """
-    seal, known = sealapi(), context(packing.modulus)
-    encryptor, sealed = seal.Encryptor(known, public_key), []
+    seal, seal_context = sealapi(), context(packing.modulus)
+    encryptor, sealed = seal.Encryptor(seal_context, public_key), []
     for coefficients in packing.pack(values) % packing.modulus:
         body, encrypted = plaintext_body(coefficients.astype("<u8")), seal.Ciphertext()
         with seal_errors("encrypting"):
-            encryptor.encrypt(load(seal.Plaintext(), known, body), encrypted)
-        sealed.append(_residues_of(encrypted))
+            encryptor.encrypt(load(seal.Plaintext(), seal_context, body), encrypted)
+        sealed.append(_extract_residues(encrypted))
     return np.stack(sealed)
 
 
 def write(residues: Ints) -> bytes:
     """Return residues of any shape as they are sent: seven bytes each, little endian."""
     flat = residues.reshape(-1)
-    found = np.empty(flat.size, _RESIDUE)
-    found["low"], found["middle"], found["high"] = flat, flat >> 32, flat >> 48
-    return found.tobytes()
+    packed = np.empty(flat.size, _RESIDUE)
+    packed["low"], packed["middle"], packed["high"] = flat, flat >> 32, flat >> 48
+    return packed.tobytes()
 
 
 def read(data: bytes, packing: Packing, value_count: int) -> Ints:
@@ -192,7 +192,7 @@ def added(terms: Sequence[Ints]) -> Ints:
     return total
 
 
-def _residues_of(encrypted: Any) -> Ints:
+def _extract_residues(encrypted: Any) -> Ints:
     """Return the coefficients of a ciphertext that SEAL has just made."""
     count = len(primes())
     size = ciphertext_size(DEGREE, count)

@@ -118,7 +118,6 @@ class Encrypted:
     """An encrypted vector as an evaluator computes with it."""
 
     parameters: CkksParameters
-    """Its parameters."""
     handle: Any
     """SEAL's ciphertext."""
     levels: int
@@ -238,12 +237,16 @@ class CkksEvaluator:
     def add(self, left: Encrypted, right: Encrypted) -> Encrypted:
         """Add slot by slot."""
         levels = min(left.levels, right.levels)
-        return self._apply("add", levels, self._at(left, levels), self._at(right, levels))
+        return self._apply(
+            "add", levels, self._handle_at_level(left, levels), self._handle_at_level(right, levels)
+        )
 
     def subtract(self, left: Encrypted, right: Encrypted) -> Encrypted:
         """Subtract slot by slot."""
         levels = min(left.levels, right.levels)
-        return self._apply("sub", levels, self._at(left, levels), self._at(right, levels))
+        return self._apply(
+            "sub", levels, self._handle_at_level(left, levels), self._handle_at_level(right, levels)
+        )
 
     def add_plain(self, vector: Encrypted, values: ArrayLike) -> Encrypted:
         """Add plaintext numbers, slot by slot."""
@@ -252,16 +255,21 @@ class CkksEvaluator:
 
     def multiply(self, left: Encrypted, right: Encrypted) -> Encrypted:
         """Multiply slot by slot; the product has one level less."""
-        levels = self._spent(min(left.levels, right.levels))
-        product = self._apply("multiply", levels, self._at(left, levels), self._at(right, levels))
+        levels = self._spend_level(min(left.levels, right.levels))
+        product = self._apply(
+            "multiply",
+            levels,
+            self._handle_at_level(left, levels),
+            self._handle_at_level(right, levels),
+        )
         with seal_errors("multiplying"):
             self._evaluator.relinearize_inplace(product.handle, self._relinearisation)
-        return self._rescaled(product)
+        return self._rescale(product)
 
     def multiply_plain(self, vector: Encrypted, values: ArrayLike) -> Encrypted:
         """Multiply by plaintext numbers, slot by slot; the product has one level less."""
-        levels, plain = self._spent(vector.levels), _encode(self.parameters, values, vector)
-        return self._rescaled(self._apply("multiply_plain", levels, vector.handle, plain))
+        levels, plain = self._spend_level(vector.levels), _encode(self.parameters, values, vector)
+        return self._rescale(self._apply("multiply_plain", levels, vector.handle, plain))
 
     def rotate(self, vector: Encrypted, steps: int) -> Encrypted:
         """Move every number ``steps`` slots to the left, the first ones to the end."""
@@ -276,17 +284,17 @@ class CkksEvaluator:
             getattr(self._evaluator, operation)(*operands, result)
         return Encrypted(self.parameters, result, levels)
 
-    def _at(self, vector: Encrypted, levels: int) -> Any:
+    def _handle_at_level(self, vector: Encrypted, levels: int) -> Any:
         if vector.parameters != self.parameters or not 0 <= levels <= vector.levels:
             raise HomomorphicError(
                 f"expected a ciphertext of {self.parameters} with {levels} levels, found one of "
                 f"{vector.parameters} with {vector.levels}"
             )
         for level in range(vector.levels, levels, -1):
-            vector = self._lowered(vector, level)
+            vector = self._lower_level(vector, level)
         return vector.handle
 
-    def _lowered(self, vector: Encrypted, level: int) -> Encrypted:
+    def _lower_level(self, vector: Encrypted, level: int) -> Encrypted:
         """Multiply by one, at the scale that leads to that of the next level."""
         scales, seal = _scales(self.parameters), sealapi()
         one, product = seal.Plaintext(), seal.Ciphertext()
@@ -295,16 +303,16 @@ class CkksEvaluator:
             encoder = _encoder(self.parameters)
             encoder.encode(1.0, vector.handle.parms_id(), scale, one)
             self._evaluator.multiply_plain(vector.handle, one, product)
-        return self._rescaled(Encrypted(self.parameters, product, level))
+        return self._rescale(Encrypted(self.parameters, product, level))
 
-    def _spent(self, levels: int) -> int:
+    def _spend_level(self, levels: int) -> int:
         if levels == 0:
             raise HomomorphicError(
                 f"expected at most {self.parameters.depth} levels of multiplication, found one more"
             )
         return levels
 
-    def _rescaled(self, product: Encrypted) -> Encrypted:
+    def _rescale(self, product: Encrypted) -> Encrypted:
         handle = sealapi().Ciphertext()
         with seal_errors("rescaling"):
             self._evaluator.rescale_to_next(product.handle, handle)
@@ -315,12 +323,12 @@ class CkksEvaluator:
 @lru_cache(maxsize=8)
 def _context(parameters: CkksParameters) -> Any:
     seal = sealapi()
-    given = seal.EncryptionParameters(seal.SCHEME_TYPE.CKKS)
+    seal_parameters = seal.EncryptionParameters(seal.SCHEME_TYPE.CKKS)
     with seal_errors(f"setting up {parameters}"):
-        given.set_poly_modulus_degree(parameters.degree)
+        seal_parameters.set_poly_modulus_degree(parameters.degree)
         primes = seal.CoeffModulus.Create(parameters.degree, list(parameters.prime_bits))
-        given.set_coeff_modulus(primes)
-        context = seal.SEALContext(given, True, seal.SEC_LEVEL_TYPE.TC128)
+        seal_parameters.set_coeff_modulus(primes)
+        context = seal.SEALContext(seal_parameters, True, seal.SEC_LEVEL_TYPE.TC128)
     if not context.parameters_set():
         raise HomomorphicError(f"{parameters}: {context.parameters_error_message()}")
     return context
@@ -333,8 +341,8 @@ def _encoder(parameters: CkksParameters) -> Any:
 
 def _primes(parameters: CkksParameters) -> list[int]:
     """Return the primes that ciphertexts have: number ``i`` is divided out at level ``i``."""
-    given = _context(parameters).first_context_data().parms()
-    return [prime.value() for prime in given.coeff_modulus()]
+    seal_parameters = _context(parameters).first_context_data().parms()
+    return [prime.value() for prime in seal_parameters.coeff_modulus()]
 
 
 @lru_cache(maxsize=8)

@@ -16,10 +16,10 @@ from .threshold import KeyShare, phase
 
 def malformed(ciphertexts: Ints, member_count: int) -> Ints:
     """Return an encrypted vector with K added to the c_1 of its last ciphertext."""
-    shift, found = modulus() // (2 * member_count + 1), ciphertexts.copy()
+    shift, altered = modulus() // (2 * member_count + 1), ciphertexts.copy()
     for row, q in enumerate(primes()):
-        found[-1, 1, row, 0] = (found[-1, 1, row, 0] + shift % q) % q
-    return found
+        altered[-1, 1, row, 0] = (altered[-1, 1, row, 0] + shift % q) % q
+    return altered
 
 
 def recovered_key(total: Ints, partials: Sequence[Ints], member_count: int) -> KeyShare:

@@ -124,11 +124,11 @@ def joint_public_key(
         for polynomials in (np.sum(publics, axis=0), _common_polynomial(epoch))
         for polynomial, q in zip(polynomials, key_primes(), strict=True)
     ]
-    seal, known = sealapi(), context(packing.modulus)
+    seal, seal_context = sealapi(), context(packing.modulus)
     any_key = seal.PublicKey()  # SEAL can create a key from numbers only by loading it
-    seal.KeyGenerator(known).create_public_key(any_key)
+    seal.KeyGenerator(seal_context).create_public_key(any_key)
     body = decompress(save(any_key), _KEY_SIZE_MAX)
-    return load(seal.PublicKey(), known, with_words(body, np.stack(words).astype(np.uint64)))
+    return load(seal.PublicKey(), seal_context, with_words(body, np.stack(words).astype(np.uint64)))
 
 
 def whole_shares(keys: Sequence[MemberKey]) -> tuple[KeyShare, ...]:
@@ -151,7 +151,7 @@ def deal(key: MemberKey, holder_count: int, threshold: int, seed: bytes) -> Ints
     shares = np.empty((holder_count, len(primes()), DEGREE), np.int64)
     for row, q in enumerate(primes()):
         stream = digest("tclearn/key-shares/v1", [seed, row])
-        coefficients = _uniform(stream, q, (threshold - 1) * DEGREE).reshape(-1, DEGREE)
+        coefficients = _sample_uniform(stream, q, (threshold - 1) * DEGREE).reshape(-1, DEGREE)
         for holder in range(1, holder_count + 1):
             value = np.zeros(DEGREE, np.int64)
             for coefficient in coefficients:
@@ -207,14 +207,14 @@ def partial_decryption(
     Raises:
         HomomorphicError: The responders exclude the member, are too few, or are unknown.
     """
-    found = len(set(responders))
-    if share.number not in responders or not found == len(responders) == share.threshold:
+    responder_count = len(set(responders))
+    if share.number not in responders or not responder_count == len(responders) == share.threshold:
         raise HomomorphicError(
             f"expected {share.threshold} members with number {share.number} to open a sum, found "
             f"{sorted(responders)}"
         )
     masks = _masks(len(total), share, responders, name)
-    floods = _flooding(len(total), exponent, seed)
+    floods = _sample_flooding(len(total), exponent, seed)
     parts = []
     for row, q in enumerate(primes()):
         polynomials, values = total[:, 1, row], share.values[row]
@@ -243,8 +243,10 @@ def open_sum(total: Ints, partials: Sequence[Ints], packing: Packing, value_coun
     """
     fraction = phase(total, partials)
     whole = packing.modulus
-    found = np.rint(fraction * whole).astype(np.int64) % whole  # exact to 2^-9: 2^-2 is enough
-    return packing.unpack(np.where(found > whole // 2, found - whole, found), value_count)
+    plaintexts = np.rint(fraction * whole).astype(np.int64) % whole  # exact to 2^-9: 2^-2 is enough
+    return packing.unpack(
+        np.where(plaintexts > whole // 2, plaintexts - whole, plaintexts), value_count
+    )
 
 
 def packing_for(largest: int, value_count: int, member_count: int) -> Packing:
@@ -301,11 +303,11 @@ def check_flooding(bits: float) -> None:
 def _common_polynomial(epoch: Digest) -> Ints:
     seeds = (digest("tclearn/joint-key/v1", [epoch, row]) for row in range(len(key_primes())))
     return np.stack(
-        [_uniform(seed, q, DEGREE) for seed, q in zip(seeds, key_primes(), strict=True)]
+        [_sample_uniform(seed, q, DEGREE) for seed, q in zip(seeds, key_primes(), strict=True)]
     )
 
 
-def _uniform(seed: bytes, q: int, count: int) -> Ints:
+def _sample_uniform(seed: bytes, q: int, count: int) -> Ints:
     """Return residues from the stream of a seed: words of as many bits as q, those below it."""
     words = np.frombuffer(stretched(seed, 8 * (count + DEGREE)), "<u8")
     words = words & np.uint64(2 ** q.bit_length() - 1)
@@ -313,7 +315,7 @@ def _uniform(seed: bytes, q: int, count: int) -> Ints:
     return residues
 
 
-def _flooding(count: int, exponent: int, seed: bytes) -> list[Ints]:
+def _sample_flooding(count: int, exponent: int, seed: bytes) -> list[Ints]:
     """Return uniform integers of one member modulo each prime, each int64[count, 8192]."""
     draws = np.frombuffer(stretched(seed, 16 * count * DEGREE), "<u8").reshape(2, count, DEGREE)
     high = (draws[0] >> np.uint64(63 - exponent + _LOW_BITS)).astype(np.int64)
@@ -331,7 +333,7 @@ def _masks(count: int, share: KeyShare, responders: Sequence[int], name: Digest)
             raise HomomorphicError(f"expected a secret with member {other}, found none")
         about: list[Value] = [share.pairs[other], name, sorted(responders)]
         for row, q in enumerate(primes()):
-            mask = _uniform(digest("tclearn/sum-mask/v1", [*about, row]), q, count * DEGREE)
+            mask = _sample_uniform(digest("tclearn/sum-mask/v1", [*about, row]), q, count * DEGREE)
             masks[row] += (1 if share.number < other else -1) * mask.reshape(count, DEGREE)
     return masks
 

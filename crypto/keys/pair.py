@@ -46,10 +46,10 @@ def parse_public_key(algorithm: str, raw: bytes) -> PublicKey:
     Raises:
         SignatureError: The algorithm is unknown, or the length is not the one it has.
     """
-    known = {known.value: known for known in Algorithm}
-    if algorithm not in known:
-        raise SignatureError(f"expected one of {', '.join(known)}, found {algorithm[:64]!r}")
-    return PublicKey(known[algorithm], raw)
+    algorithms = {each.value: each for each in Algorithm}
+    if algorithm not in algorithms:
+        raise SignatureError(f"expected one of {', '.join(algorithms)}, found {algorithm[:64]!r}")
+    return PublicKey(algorithms[algorithm], raw)
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,7 +3,7 @@
     seeds        one root for each pair, one seed for each slot, committed to beforehand
     masks        masked vectors, and the sum behind them
     shares       secrets of a member that falls silent
-    packets      shares on their way, sealed and committed to
+    packets      shares in transit, encrypted and committed to
     functional   four numbers that tell whether a masked vector is what was proven
     dispute      who is to blame if a sum does not open
 

@@ -41,7 +41,7 @@ def under_streams(words: Words, streams: Iterable[Stream]) -> Words:
     """Return words with those of some streams added to them, or taken away."""
     size = min(len(words), _BLOCK)
     sources = [(sign, _blocks(seed, size)) for sign, seed in streams]
-    found = np.empty_like(words)
+    masked = np.empty_like(words)
     for start in range(0, len(words), size):
         part = words[start : start + size]
         total = part.astype(np.int64)
@@ -50,20 +50,20 @@ def under_streams(words: Words, streams: Iterable[Stream]) -> Words:
                 total += next(blocks)[: len(part)]
             else:
                 total -= next(blocks)[: len(part)]
-        found[start : start + size] = modulo(total, P)
-    return found
+        masked[start : start + size] = modulo(total, P)
+    return masked
 
 
 def _blocks(seed: bytes, size: int) -> Iterator[Words]:
     """Yield the words of a stream that are below p, in blocks."""
     rest: Words = np.empty(0, np.uint32)
     for piece in pieces(seed, _WORD_SIZE * size):
-        found = np.frombuffer(piece, "<u4")
-        if rest.size or int(found.max()) >= P:  # one word in 2^30 is refused
-            found = np.concatenate([rest, found[found < P]])
-        if found.size >= size:
-            yield found[:size]
-        rest = found[size:] if found.size >= size else found
+        words = np.frombuffer(piece, "<u4")
+        if rest.size or int(words.max()) >= P:  # one word in 2^30 is refused
+            words = np.concatenate([rest, words[words < P]])
+        if words.size >= size:
+            yield words[:size]
+        rest = words[size:] if words.size >= size else words
 
 
 def residues(values: Ints) -> Words:
@@ -99,5 +99,5 @@ def read_words(data: bytes, count: int) -> Words | None:
     """Read a number of words; None if the bytes are not that many valid words."""
     if len(data) != _WORD_SIZE * count:
         return None
-    found = np.frombuffer(data, "<u4").astype(np.uint32)
-    return None if count and int(found.max()) >= P else found
+    words = np.frombuffer(data, "<u4").astype(np.uint32)
+    return None if count and int(words.max()) >= P else words

@@ -52,14 +52,16 @@ class Functional:
     def of(self, mask: Mask) -> Values:
         """Return F of vectors of words in the shape of a mask."""
         blocks = np.concatenate([mask.payload, mask.response])
-        return self._applied(blocks.reshape(self.params.blocks + 1, -1, N), self.right)
+        return self._apply(blocks.reshape(self.params.blocks + 1, -1, N), self.right)
 
     def of_response(self, response: Ints) -> Values:
         """Return a^T z b of a response, int64[m + 16, 256]."""
-        return self._applied(modulo(response, P)[None], self.right[-1:])
+        return self._apply(modulo(response, P)[None], self.right[-1:])
 
-    def _applied(self, blocks: Words | Ints, right: Ints) -> Values:
-        low, high = (_reduced(*np.split(self.left @ limb, 2, 1)) for limb in _limbs(blocks))
+    def _apply(self, blocks: Words | Ints, right: Ints) -> Values:
+        low, high = (
+            _combine_limbs(*np.split(self.left @ limb, 2, 1)) for limb in _split_limbs(blocks)
+        )
         rows = modulo(low + (high << _LIMB_BITS), P)  # a_r^T V, int64[R + 1, 4, 256]
         products = modulo(rows.astype(np.uint64) * right.astype(np.uint64), P)
         return tuple(int(each) % P for each in products.sum(axis=(0, 2)))
@@ -79,11 +81,11 @@ def functional(params: Params, seed: bytes, proof: bytes) -> Functional:
     drawn = uniform_words(seed, VALUE_COUNT * (params.payload + N))
     left, right = np.split(drawn.reshape(VALUE_COUNT, -1), [params.payload], 1)
     low, high = (
-        inverse(transform(challenges)[:, None] * transform(limb)) for limb in _limbs(right)
+        inverse(transform(challenges)[:, None] * transform(limb)) for limb in _split_limbs(right)
     )
-    products = _reduced(low, high)
+    products = _combine_limbs(low, high)
     weights = np.concatenate([products, right.astype(np.int64)[None]])
-    return Functional(params, np.concatenate(_limbs(left)), weights)
+    return Functional(params, np.concatenate(_split_limbs(left)), weights)
 
 
 def sum_of(values: Sequence[Values]) -> Values:
@@ -91,13 +93,13 @@ def sum_of(values: Sequence[Values]) -> Values:
     return tuple(sum(each) % P for each in zip(*values, strict=True))
 
 
-def _limbs(words: Words | Ints) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+def _split_limbs(words: Words | Ints) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Split residues into limbs, least significant first."""
     low, high = words & (1 << _LIMB_BITS) - 1, words >> _LIMB_BITS
     return low.astype(np.float64), high.astype(np.float64)
 
 
-def _reduced(low: NDArray[np.float64] | Ints, high: NDArray[np.float64] | Ints) -> Ints:
+def _combine_limbs(low: NDArray[np.float64] | Ints, high: NDArray[np.float64] | Ints) -> Ints:
     """Put products of limbs together: residues of any sign below 2^53 in, int64 modulo p out."""
     upper = modulo(high.astype(np.int64), P) << _LIMB_BITS
     return modulo(low.astype(np.int64) + upper, P)

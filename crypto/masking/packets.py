@@ -4,7 +4,7 @@ The author of a masked vector shares its own seed and its pairwise seeds among a
 member receives an encrypted packet of its shares, and the SHA-256 of every share. A revealed share
 counts only if it matches that digest.
 
-Source: Bonawitz et al. (CCS 2017), the second round; RFC 8439 for the sealing.
+Source: Bonawitz et al. (CCS 2017), the second round; RFC 8439 for the encryption.
 """
 
 from collections.abc import Sequence
@@ -22,7 +22,7 @@ from .shares import SHARE_SIZE, split
 _KEY_LABEL: Final = "tclearn/mask-packet/v1"
 _COEFFICIENTS_LABEL: Final = "tclearn/mask-shares/v1"
 _NONCE: Final = bytes(12)
-"""A key seals one packet."""
+"""A fixed nonce is safe, because each key encrypts one packet."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,18 +64,18 @@ def share_digest(digests: bytes, secret_count: int, holder: int, secret: int) ->
 
 
 def seal_packet(root: bytes, slot: int, author: str, body: bytes) -> bytes:
-    """Seal a packet of an author for a slot; the holder is the other member of the pair."""
+    """Encrypt a packet of an author for a slot; the holder is the other member of the pair."""
     return ChaCha20Poly1305(_key(root, slot, author)).encrypt(_NONCE, body, None)
 
 
-def open_packet(root: bytes, slot: int, author: str, sealed: bytes) -> bytes:
+def open_packet(root: bytes, slot: int, author: str, ciphertext: bytes) -> bytes:
     """Open a packet.
 
     Raises:
         MaskingError: This author did not encrypt it for this slot and holder.
     """
     try:
-        return ChaCha20Poly1305(_key(root, slot, author)).decrypt(_NONCE, sealed, None)
+        return ChaCha20Poly1305(_key(root, slot, author)).decrypt(_NONCE, ciphertext, None)
     except InvalidTag:
         raise MaskingError(f"packet of {author}: expected one for slot {slot}") from None
 

@@ -33,13 +33,13 @@ def split(secret: bytes, holder_count: int, threshold: int, randomness: bytes) -
         for start in range(0, len(drawn), _COEFFICIENT_SIZE)
     ]
     coefficients.append(int.from_bytes(secret, "little"))
-    found = []
+    shares = []
     for point in range(1, holder_count + 1):
         value = 0
         for coefficient in coefficients:  # Horner's scheme
             value = value * point + coefficient
-        found.append((value % MODULUS).to_bytes(SHARE_SIZE, "little"))
-    return found
+        shares.append((value % MODULUS).to_bytes(SHARE_SIZE, "little"))
+    return shares
 
 
 def rebuilt(shares: Mapping[int, bytes]) -> bytes:

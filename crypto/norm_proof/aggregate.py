@@ -53,7 +53,7 @@ def check_sum(
     if not is_ints(total, shape):
         raise ProofError(f"sum of payloads: expected int64{list(shape)}, not {described(total)}")
     residues = _sum_of_residues(params, commitments, around)
-    rest = total if around is None else _without(total, around, members)
+    rest = total if around is None else _subtract_centres(total, around, members)
     _check_lengths(params, rest, members)
     inner = params.width + LAMBDA
     matrices = public_matrices(params)
@@ -83,13 +83,13 @@ def decode_payload(params: Params, data: bytes) -> Ints:
 
 def _sum_of_residues(params: Params, commitments: Sequence[bytes], around: Centre | None) -> Ints:
     """Return the sum of the commitments, moved by the centre: int64[R, kappa, 256]."""
-    found = np.zeros((params.blocks, KAPPA, N), np.int64)
+    total = np.zeros((params.blocks, KAPPA, N), np.int64)
     for commitment in commitments:
-        found = modulo(found + moved(decode_commitment(params, commitment), around))
-    return found
+        total = modulo(total + moved(decode_commitment(params, commitment), around))
+    return total
 
 
-def _without(total: Ints, around: Centre, members: int) -> Ints:
+def _subtract_centres(total: Ints, around: Centre, members: int) -> Ints:
     """Return the sum without the centres in it; values out of range stay out of range."""
     if largest(total) >= 2**62:
         raise ProofError("sum of payloads: expected shorter entries")

@@ -46,12 +46,12 @@ def verify_all(claims: Sequence[Claim], *, workers: int = 1) -> tuple[ProofError
     for params in {claim.params for claim in claims}:
         public_matrices(params)  # once, and not on all threads at the same time
     if workers == 1 or len(claims) <= 1:
-        return tuple(_fault(claim) for claim in claims)
+        return tuple(_try_verify(claim) for claim in claims)
     with ThreadPoolExecutor(min(workers, len(claims))) as executor:
-        return tuple(executor.map(_fault, claims))
+        return tuple(executor.map(_try_verify, claims))
 
 
-def _fault(claim: Claim) -> ProofError | None:
+def _try_verify(claim: Claim) -> ProofError | None:
     try:
         verify(claim.params, claim.commitment, claim.proof, claim.context, around=claim.around)
     except ProofError as error:

@@ -51,14 +51,14 @@ def single_challenges(label: str, seed: bytes, count: int, edition: Edition = LA
 
 def _halves(label: str, seed: bytes, count: int, edition: Edition) -> Ints:
     """Return int64[count, 127]: the coefficients of the pairs."""
-    found: list[Ints] = []
-    draw = 0
-    while len(found) < count:
-        half = _half(expanded(f"{label}/{draw}", seed, 8 * _PLACES, edition))
-        draw += 1
+    halves: list[Ints] = []
+    attempt = 0
+    while len(halves) < count:
+        half = _half(expanded(f"{label}/{attempt}", seed, 8 * _PLACES, edition))
+        attempt += 1
         if int(np.abs(half @ _VALUES).max()) <= ETA << _SCALE_BITS:
-            found.append(half)
-    return np.stack(found)
+            halves.append(half)
+    return np.stack(halves)
 
 
 def _half(data: bytes) -> Ints:

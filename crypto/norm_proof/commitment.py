@@ -128,9 +128,9 @@ def short_randomness(params: Params, stream: Stream) -> Ints:
     # The slack of a proof adds randomness of one block more; each takes its share of B_r^2.
     limit = params.randomness2 * params.blocks / (params.blocks + 1)
     while True:
-        found = commitment_randomness(stream, shape)
-        if squared_norm(found) <= limit:
-            return found
+        randomness = commitment_randomness(stream, shape)
+        if squared_norm(randomness) <= limit:
+            return randomness
 
 
 def place(params: Params, values: Ints) -> Ints:
@@ -150,12 +150,12 @@ def place(params: Params, values: Ints) -> Ints:
 
 def collect(params: Params, blocks: Ints) -> Ints:
     """Return the values int64[d] that blocks int64[R, >= m, 256] hold."""
-    found = []
+    layers = []
     column = 0
     for layer, width in zip(params.layers, params.widths, strict=True):
-        found.append(blocks[:, column : column + width].reshape(-1)[: layer.length])
+        layers.append(blocks[:, column : column + width].reshape(-1)[: layer.length])
         column += width
-    return np.concatenate(found)
+    return np.concatenate(layers)
 
 
 def layer_norms2(params: Params, values: Ints) -> tuple[int, ...]:

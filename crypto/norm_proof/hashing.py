@@ -29,7 +29,7 @@ _SPARE_RESIDUES: Final = 8
 
 def hashed(label: str, *parts: Part, edition: Edition = LATEST) -> Digest:
     """Return H(label, parts): 32 bytes."""
-    state = hashlib.shake_256(edition.domain + _framed(label.encode()))
+    state = hashlib.shake_256(edition.domain + _frame(label.encode()))
     for part in parts:
         data = part if isinstance(part, bytes) else np.ascontiguousarray(part, dtype="<i8").data
         state.update(memoryview(data).nbytes.to_bytes(8, "little"))
@@ -39,7 +39,7 @@ def hashed(label: str, *parts: Part, edition: Edition = LATEST) -> Digest:
 
 def expanded(label: str, seed: bytes, size: int, edition: Edition = LATEST) -> bytes:
     """Return ``size`` bytes that follow from a label and a seed."""
-    state = hashlib.shake_256(edition.domain + b"xof/" + _framed(label.encode()) + _framed(seed))
+    state = hashlib.shake_256(edition.domain + b"xof/" + _frame(label.encode()) + _frame(seed))
     if size <= edition.hashed_max:
         return state.digest(size)
     return stretched(state.digest(SEED_SIZE), size)
@@ -50,17 +50,17 @@ def uniform_residues(
 ) -> Ints:
     """Return uniform residues modulo q, int64[shape], by rejection."""
     count = int(np.prod(shape))
-    found: list[Ints] = []
+    batches: list[Ints] = []
     missing, attempt = count, 0
     while missing > 0:
         # A draw is refused with probability 2^-47: the second attempt is a formality.
         data = expanded(f"{label}/{attempt}", seed, 8 * (missing + _SPARE_RESIDUES), edition)
         draws = np.frombuffer(data, dtype="<u8") & np.uint64((1 << Q_BITS) - 1)
-        found.append(draws[draws < Q].astype(np.int64))
-        missing -= found[-1].size
+        batches.append(draws[draws < Q].astype(np.int64))
+        missing -= batches[-1].size
         attempt += 1
-    return np.concatenate(found)[:count].reshape(shape) if found else np.empty(shape, np.int64)
+    return np.concatenate(batches)[:count].reshape(shape) if batches else np.empty(shape, np.int64)
 
 
-def _framed(data: bytes) -> bytes:
+def _frame(data: bytes) -> bytes:
     return len(data).to_bytes(8, "little") + data

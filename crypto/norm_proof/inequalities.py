@@ -96,10 +96,10 @@ def linear_terms(params: Params, within: Sequence[HalfSpace], hats: Hat) -> Ints
         within: Its half-spaces.
         hats: The vectors x_j, complex[128, columns, count].
     """
-    found = np.zeros((params.equations, params.blocks, hats.shape[2], N), np.int64)
+    terms = np.zeros((params.equations, params.blocks, hats.shape[2], N), np.int64)
     for number, space in enumerate(within, len(params.layers)):
-        found[number] = inverse((space.hats @ hats[:, : params.width]).transpose(1, 2, 0))
-    return found
+        terms[number] = inverse((space.hats @ hats[:, : params.width]).transpose(1, 2, 0))
+    return terms
 
 
 def split_linear_terms(params: Params, within: Sequence[HalfSpace], split: Hat) -> Ints:

@@ -83,27 +83,27 @@ def _keep_freed_memory() -> None:
 def _matrix(entries: Ints) -> Hat:
     """Transform residues int64[rows, columns, 256] to complex[128, 3 * rows, columns]."""
     rows, columns = entries.shape[:2]
-    found = np.empty((H, Q_LIMBS * rows, columns), dtype=np.complex128)
+    hats = np.empty((H, Q_LIMBS * rows, columns), dtype=np.complex128)
     for column in range(columns):  # one at a time: the limbs of all would take twice the memory
         hat = transform(q_limbs(entries[:, column]))
-        found[:, :, column] = hat.reshape(Q_LIMBS * rows, H).T
-    return found
+        hats[:, :, column] = hat.reshape(Q_LIMBS * rows, H).T
+    return hats
 
 
 def vectors(entries: Ints) -> Hat:
     """Transform vectors of small entries, int64[count, n, 256], to complex[128, n, count]."""
-    found = np.empty((H, entries.shape[1], len(entries)), np.complex128)
+    hats = np.empty((H, entries.shape[1], len(entries)), np.complex128)
     for part in _parts(entries):
-        found[:, part] = transform(entries[:, part]).transpose(2, 1, 0)
-    return found
+        hats[:, part] = transform(entries[:, part]).transpose(2, 1, 0)
+    return hats
 
 
 def split_vectors(entries: Ints) -> Hat:
     """Transform vectors int64[count, n, 256] below 2^27 to complex[128, n, 2 * count], by limbs."""
-    found = np.empty((H, entries.shape[1], len(entries), Z_LIMBS), np.complex128)
+    hats = np.empty((H, entries.shape[1], len(entries), Z_LIMBS), np.complex128)
     for part in _parts(entries):
-        found[:, part] = transform(z_limbs(entries[:, part])).transpose(3, 2, 1, 0)
-    return found.reshape(H, entries.shape[1], -1)
+        hats[:, part] = transform(z_limbs(entries[:, part])).transpose(3, 2, 1, 0)
+    return hats.reshape(H, entries.shape[1], -1)
 
 
 def _parts(entries: Ints) -> Iterator[slice]:

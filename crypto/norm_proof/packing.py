@@ -76,10 +76,10 @@ def unpack(data: bytes, count: int, bits: int) -> Ints:
     for place, (words, shift) in enumerate(_words(rows, bits)):
         np.right_shift(words, shift, out=groups[:, place])
     groups &= np.uint64((1 << bits) - 1)
-    found = groups.reshape(-1).view(np.int64)
-    if found[count:].any():
+    integers = groups.reshape(-1).view(np.int64)
+    if integers[count:].any():
         raise ProofError("expected zeros up to the last byte, found a one")
-    return found[:count]
+    return integers[:count]
 
 
 def _words(rows: NDArray[np.uint8], bits: int) -> Iterator[tuple[NDArray[np.uint64], np.uint64]]:

@@ -329,15 +329,15 @@ def layered_parameters(
     """
     if blocks is not None:
         return Params(tuple(layers), blocks, edition, tuple(margins))
-    found = [Params(tuple(layers), 1, edition, tuple(margins))]
+    candidates = [Params(tuple(layers), 1, edition, tuple(margins))]
     for count in sorted(ETA_TENTHS)[1:]:
-        if count * N > found[0].length:
+        if count * N > candidates[0].length:
             break
         try:
-            found.append(Params(tuple(layers), count, edition, tuple(margins)))
+            candidates.append(Params(tuple(layers), count, edition, tuple(margins)))
         except ProofError:
             break  # more blocks need more room below q
-    return min(found, key=size_estimate)
+    return min(candidates, key=size_estimate)
 
 
 def size_estimate(params: Params) -> int:
@@ -357,5 +357,5 @@ def _entropy_bits(variance: Fraction) -> float:
     return math.log2(variance) / 2 + 2.37
 
 
-def _is_int(found: object) -> bool:
-    return type(found) is int
+def _is_int(value: object) -> bool:
+    return type(value) is int

@@ -100,10 +100,10 @@ def forms(limbs: Rows, chunk: Chunk) -> Hat:
 def all_forms(params: Params, chunks: Sequence[Chunk], rho: Ints) -> Hat:
     """Return phi_k for all columns: complex[128, 12, columns]."""
     limbs = rho_limbs(rho)
-    found = np.empty((H, RHO_LIMBS * len(rho), params.columns), np.complex128)
+    phi = np.empty((H, RHO_LIMBS * len(rho), params.columns), np.complex128)
     for chunk in chunks:
-        found[:, :, chunk.start : chunk.start + chunk.count] = forms(limbs, chunk)
-    return found
+        phi[:, :, chunk.start : chunk.start + chunk.count] = forms(limbs, chunk)
+    return phi
 
 
 def inner_products(products: Hat, *, split: bool) -> Ints:

@@ -138,7 +138,7 @@ def hide(matrices: Matrices, stream: Stream) -> Garbage:
         s = binomial(stream, (params.hiding_columns, N))
         if squared_norm(s) <= params.hiding2:
             return Garbage(s, *open_garbage(matrices, vectors(s[None]), s, split=False))
-    raise _exhausted("hiding")
+    raise _exhausted_error("hiding")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -180,7 +180,7 @@ def project_masked(
             and squared_norm(z_3) <= params.z3_norm2_max
         ):
             return Projected(chunks, y_3, masks, t_b1, z_3, transcript.tau_2(tau_1, z_3))
-    raise _exhausted("projecting")
+    raise _exhausted_error("projecting")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -216,11 +216,11 @@ def combine(matrices: Matrices, witness: Witness, projected: Projected) -> Combi
     mixture = draw_mixture(weights, tau_3)
     linear = small_product(mixture.nu[:, None], inner)  # nu_k <phi_k, x_i>
     first, second = pairs(params.blocks)
-    squared = weighted_norms(mixture, diagonal) + _weighted(weights.theta, linear)
+    squared = weighted_norms(mixture, diagonal) + _weighted_sum(weights.theta, linear)
     crossed = (
         weighted_norms(mixture, norms[:, first, second] + norms[:, second, first])
-        + _weighted(weights.theta[:, first], linear[:, second])
-        + _weighted(weights.theta[:, second], linear[:, first])
+        + _weighted_sum(weights.theta[:, first], linear[:, second])
+        + _weighted_sum(weights.theta[:, second], linear[:, first])
     )
     terms = modulo(np.concatenate([squared, crossed]))
     return Combined(weights, mixture, phi, h, terms, tau_3)
@@ -238,7 +238,7 @@ def _masked_sums(
     return modulo(projected.masks + norms + forms + masked)
 
 
-def _weighted(theta: Ints, parts: Ints) -> Ints:
+def _weighted_sum(theta: Ints, parts: Ints) -> Ints:
     """Return theta_ki parts_ki, summed over k: residues int64[..., 256]."""
     return added(multiply(theta[:, :, None], parts), 0)
 
@@ -286,7 +286,7 @@ def open_masked(
             and squared_norm(z) <= params.z_norm2_max
         ):
             return Opened(challenges, mask_digest, t_b2, z, tau_4)
-    raise _exhausted("opening")
+    raise _exhausted_error("opening")
 
 
 def mask_terms(matrices: Matrices, witness: Witness, combined: Combined, hats: Hat) -> Ints:
@@ -298,7 +298,7 @@ def mask_terms(matrices: Matrices, witness: Witness, combined: Combined, hats: H
     crossed = fold((by_limb[:, 0], by_limb[:, 1]), Z_LIMB_BITS)  # sigma(y)^T x_i
     normals = split_linear_terms(params, witness.within, hats)  # sigma(v_i)^T y
     e_0 = weighted_norms(mixture, modulo(crossed + sigma(crossed) - normals))
-    e_0 = modulo(e_0 + _weighted(combined.weights.theta, linear[:, None]))
+    e_0 = modulo(e_0 + _weighted_sum(combined.weights.theta, linear[:, None]))
     e_00 = weighted_norms(mixture, split_squares(params, hats))
     return np.concatenate([e_0, e_00[None]])
 
@@ -333,12 +333,12 @@ def relate(
             and squared_norm(z_s) <= params.z_s_norm2_max
         ):
             return z_s, tau_5
-    raise _exhausted("relating")
+    raise _exhausted_error("relating")
 
 
 def _root(variance: Fraction) -> float:
     return math.sqrt(variance)
 
 
-def _exhausted(step: str) -> ProofError:
+def _exhausted_error(step: str) -> ProofError:
     return ProofError(f"{step}: expected to hide the witness within {ATTEMPTS_MAX} attempts")

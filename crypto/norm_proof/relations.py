@@ -91,15 +91,15 @@ def squares(params: Params, left: Hat, right: Hat) -> Ints:
         left: complex[128, columns, a].
         right: complex[128, columns, b].
     """
-    found = []
+    per_layer = []
     start = 0
     for index, width in enumerate(params.widths + (0,) * len(params.margins)):
         stop, slack = start + width, params.payload + index
         total = np.matmul(left[:, start:stop].conj().transpose(0, 2, 1), right[:, start:stop])
         total += left[:, slack].conj()[:, :, None] * right[:, slack][:, None, :]
-        found.append(inverse(total.transpose(1, 2, 0)))
+        per_layer.append(inverse(total.transpose(1, 2, 0)))
         start = stop
-    return np.stack(found)
+    return np.stack(per_layer)
 
 
 def split_squares(params: Params, split: Hat) -> Ints:
@@ -122,8 +122,8 @@ def constants(
     offsets = [space.offset for space in within]  # t is to an inequality what B^2 is to a layer
     bounds2 = np.array([layer.bound**2 for layer in params.layers] + offsets, np.int64)
     inner = added(multiply(weights.rho[:, None], modulo(z_3)[None]), 2)
-    known = added(multiply(weights.mu, bounds2[None]), 1)
-    return modulo(known + added(multiply(weights.theta, inner), 1))
+    bound_terms = added(multiply(weights.mu, bounds2[None]), 1)
+    return modulo(bound_terms + added(multiply(weights.theta, inner), 1))
 
 
 def target(
@@ -135,9 +135,11 @@ def target(
     within: Sequence[HalfSpace] = (),
 ) -> Ints:
     """Return v1 of V2: sum_k nu_k (h_k + what the verifier knows), residues int64[256]."""
-    known = h.copy()
-    known[:, 0] = modulo(known[:, 0] + constants(params, weights, z_3, within))
-    return small_inner_product(mixture.nu, known)
+    h_plus_constants = h.copy()
+    h_plus_constants[:, 0] = modulo(
+        h_plus_constants[:, 0] + constants(params, weights, z_3, within)
+    )
+    return small_inner_product(mixture.nu, h_plus_constants)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

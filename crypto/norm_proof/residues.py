@@ -78,16 +78,16 @@ def largest(a: Ints) -> int:
     return max(int(a.max()), -int(a.min())) if a.size else 0
 
 
-def is_ints(found: object, shape: tuple[int, ...]) -> bool:
+def is_ints(value: object, shape: tuple[int, ...]) -> bool:
     """Return whether this is an array of int64 of a shape."""
-    return isinstance(found, np.ndarray) and found.dtype == np.int64 and found.shape == shape
+    return isinstance(value, np.ndarray) and value.dtype == np.int64 and value.shape == shape
 
 
-def described(found: object) -> str:
+def described(value: object) -> str:
     """Describe a value that should be an array, without its entries."""
-    if isinstance(found, np.ndarray):
-        return f"{found.dtype}{list(found.shape)}"
-    return type(found).__name__
+    if isinstance(value, np.ndarray):
+        return f"{value.dtype}{list(value.shape)}"
+    return type(value).__name__
 
 
 def squared_norm(a: Ints) -> int:

@@ -56,7 +56,7 @@ def check_response(
     expected = decoded.z[: params.payload].copy()
     if around is not None:
         challenges = joint_challenges("c", decoded.tau_4, params.blocks)
-        expected[: params.width] += _combined(challenges, around.blocks)
+        expected[: params.width] += _combine(challenges, around.blocks)
     shape = (params.payload, N)
     if not is_ints(decrypted, shape):
         raise ProofError(
@@ -67,6 +67,6 @@ def check_response(
         raise ProofError(f"decrypted response: expected that of the proof, {count} entries differ")
 
 
-def _combined(challenges: Ints, blocks: Ints) -> Ints:
+def _combine(challenges: Ints, blocks: Ints) -> Ints:
     """Return sum_i c_i v_i, int64[m, 256]."""
     return inverse((transform(challenges)[:, None] * transform(blocks)).sum(axis=0))

@@ -98,14 +98,14 @@ def check_proof(
     challenges = joint_challenges("c", proof.tau_4, params.blocks, edition)
     hats = split_vectors(proof.z[None])
     w = masked_opening(matrices, moved(commitment, around), proof, challenges, hats)
-    found = transcript.tau_4(tau_3, proof.t_b2, w, proof.mask_digest, edition)
-    _check_digest("opening of the blocks (V1)", expected=proof.tau_4, found=found)
+    recomputed = transcript.tau_4(tau_3, proof.t_b2, w, proof.mask_digest, edition)
+    _check_digest("opening of the blocks (V1)", expected=proof.tau_4, actual=recomputed)
     inner = masked_projections(params, tau_1, weights, hats)
     v_1 = target(params, weights, mixture, proof.h, proof.z_3, within)
     v_2 = opened_square(params, weights, mixture, challenges, inner, hats, within)
     w_0, f_1, f_2 = masked_relations(matrices, weights, mixture, challenges, proof, (v_1, v_2))
-    found = transcript.tau_5(proof.tau_4, proof.z, w_0, f_1, f_2, edition)
-    _check_digest("relations between the terms (V3)", expected=proof.tau_5, found=found)
+    recomputed = transcript.tau_5(proof.tau_4, proof.z, w_0, f_1, f_2, edition)
+    _check_digest("relations between the terms (V3)", expected=proof.tau_5, actual=recomputed)
 
 
 def check_form(params: Params, commitment: Ints, proof: Proof) -> None:
@@ -215,10 +215,10 @@ def masked_relations(
     rows = modulo(small_product(c_0, np.concatenate([proof.t_b1, proof.t_b2])) - opened)
     f_1, f_2 = apply_forms(linear_forms(weights, mixture, challenges), rows)
     w_0 = modulo(top - small_product(c_0, proof.t_0))
-    known = small_product(c_0, np.stack(targets))
-    return w_0, modulo(f_1 - known[0]), modulo(f_2 - known[1])
+    public_terms = small_product(c_0, np.stack(targets))
+    return w_0, modulo(f_1 - public_terms[0]), modulo(f_2 - public_terms[1])
 
 
-def _check_digest(what: str, *, expected: bytes, found: bytes) -> None:
-    if found != expected:
-        raise ProofError(f"{what}: expected challenge {expected.hex()}, found {found.hex()}")
+def _check_digest(what: str, *, expected: bytes, actual: bytes) -> None:
+    if actual != expected:
+        raise ProofError(f"{what}: expected challenge {expected.hex()}, found {actual.hex()}")

@@ -184,17 +184,19 @@ class _Reader:
         end = self._at + size
         if end > len(self._data):
             raise ProofError(f"offset {self._at}: expected {size} bytes more, found the end")
-        found = self._data[self._at : end]
+        chunk = self._data[self._at : end]
         self._at = end
-        return found
+        return chunk
 
     def residues(self, name: str, shape: tuple[int, ...]) -> Ints:
         """Return the next residues."""
         count = math.prod(shape)
-        found = self._located(name, lambda: unpack(self.take(_packed_size(count)), count, Q_BITS))
-        if largest(found) >= Q:
-            raise ProofError(f"{name}: expected residues below q, found {largest(found)}")
-        return found.reshape(shape)
+        values = self._read_field(
+            name, lambda: unpack(self.take(_packed_size(count)), count, Q_BITS)
+        )
+        if largest(values) >= Q:
+            raise ProofError(f"{name}: expected residues below q, found {largest(values)}")
+        return values.reshape(shape)
 
     def response(self, name: str, code: Response) -> Ints:
         """Return the next response."""
@@ -204,7 +206,7 @@ class _Reader:
                 f"{name}: expected more than {code.low_size} and at most {code.size_max} bytes, "
                 f"found {size}"
             )
-        return self._located(name, lambda: decode_response(code, self.take(size)))
+        return self._read_field(name, lambda: decode_response(code, self.take(size)))
 
     def finish(self) -> None:
         """Check that nothing is left."""
@@ -213,7 +215,7 @@ class _Reader:
             raise ProofError(f"offset {self._at}: expected the end, found {left} bytes more")
 
     @staticmethod
-    def _located(name: str, read: Callable[[], Ints]) -> Ints:
+    def _read_field(name: str, read: Callable[[], Ints]) -> Ints:
         try:
             return read()
         except ProofError as error:

@@ -101,6 +101,6 @@ def fill(
 def _slack_randomness(params: Params, stream: Stream) -> Ints:
     limit = params.randomness2 / (params.blocks + 1)
     while True:
-        found = commitment_randomness(stream, (RANDOM, N))
-        if squared_norm(found) <= limit:
-            return found
+        randomness = commitment_randomness(stream, (RANDOM, N))
+        if squared_norm(randomness) <= limit:
+            return randomness

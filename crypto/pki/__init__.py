@@ -1,7 +1,7 @@
 """The six classical steps that send records confidentially to one central learner.
 
     I     the learner shows its public key, in a certificate        `authority`
-    II    each source sends a session key, sealed to that key       `steps.deliver`
+    II    each source sends a session key, encrypted to that key    `steps.deliver`
     III   and its batches of records under the session key
     IV-V  with the hash of each batch, signed
     VI    the learner signs the model that it made                  `steps.sign_model`

@@ -45,7 +45,11 @@ class ClassicalSuite(StrEnum):
     def signing_key(self, seed: bytes) -> Any:
         """The key that signs, from 32 secret bytes."""
         secret = digest("tclearn/six-steps-sign/v1", seed)
-        return _on_curve(secret) if self is ClassicalSuite.CLASSICAL else _lattice(secret)
+        return (
+            _derive_p256_key(secret)
+            if self is ClassicalSuite.CLASSICAL
+            else _derive_ml_dsa_key(secret)
+        )
 
     def sealing_key(self, seed: bytes) -> Any:
         """The key that decrypts session keys, from 32 secret bytes."""
@@ -79,7 +83,6 @@ class Identity:
     """A signer with its certificate."""
 
     name: str
-    """Its name."""
     key: Any = field(repr=False)
     """Its private key."""
     certificate: bytes
@@ -99,14 +102,16 @@ class Authority:
 def found_authority(suite: ClassicalSuite, seed: bytes, now: datetime) -> Authority:
     """Make an authority from 32 secret bytes."""
     name, key = "authority", suite.signing_key(seed)
-    certificate = _certificate(suite, name, key.public_key(), (name, key), now, authority=True)
+    certificate = _build_certificate(
+        suite, name, key.public_key(), (name, key), now, authority=True
+    )
     return Authority(suite, Identity(name, key, certificate))
 
 
 def issue(authority: Authority, name: str, public_key: Any, now: datetime) -> bytes:
     """Return a certificate for a subject's key; it cannot certify others."""
     issuer = authority.identity
-    return _certificate(
+    return _build_certificate(
         authority.suite, name, public_key, (issuer.name, issuer.key), now, authority=False
     )
 
@@ -133,7 +138,7 @@ def certified_key(trusted: bytes, certificate: bytes, name: str, now: datetime) 
             "certificate: expected one by this authority, found one by another"
         ) from None
     if leaf.subject != _name(name):
-        raise StepError(f"certificate: expected one of {name}, found {_shown(leaf)}")
+        raise StepError(f"certificate: expected one of {name}, found {_format_subject(leaf)}")
     since, until = leaf.not_valid_before_utc, leaf.not_valid_after_utc
     if not since <= now <= until:
         raise StepError(
@@ -155,7 +160,7 @@ def read_certificate(data: bytes) -> x509.Certificate:
         raise StepError(f"certificate: expected X.509 in DER: {error}") from None
 
 
-def _certificate(
+def _build_certificate(
     suite: ClassicalSuite,
     name: str,
     public_key: Any,
@@ -203,14 +208,14 @@ def _name(name: str) -> x509.Name:
     return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
 
 
-def _shown(certificate: x509.Certificate) -> str:
+def _format_subject(certificate: x509.Certificate) -> str:
     return certificate.subject.rfc4514_string()[:80]
 
 
-def _on_curve(secret: bytes) -> ec.EllipticCurvePrivateKey:
+def _derive_p256_key(secret: bytes) -> ec.EllipticCurvePrivateKey:
     number = int.from_bytes(secret) % (_CURVE_ORDER - 1) + 1
     return ec.derive_private_key(number, ec.SECP256R1())
 
 
-def _lattice(secret: bytes) -> MLDSA65PrivateKey:
+def _derive_ml_dsa_key(secret: bytes) -> MLDSA65PrivateKey:
     return MLDSA65PrivateKey.from_seed_bytes(secret)

@@ -47,7 +47,7 @@ class Delivery:
     """The message of one source."""
 
     source: str
-    """Its name."""
+    """The name in the sender's certificate."""
     wrapped_key: bytes
     """The session key, encrypted to the learner's key."""
     batches: tuple[SealedBatch, ...]
@@ -87,13 +87,15 @@ def deliver(
         )
     info = encode([_KEY_LABEL, run, source.name])
     wrapped = _hpke(suite).encrypt(session_key, learner_key, info)
-    cipher, sealed = AESGCM(session_key), []
+    cipher, encrypted = AESGCM(session_key), []
     for number, batch in enumerate(batches):
-        about = _about(run, source.name, number, len(batches))
+        about = _associated_data(run, source.name, number, len(batches))
         hashed = sha256(batch)
         signature = suite.sign(source.key, about + hashed)
-        sealed.append(SealedBatch(cipher.encrypt(_nonce(number), batch, about), hashed, signature))
-    return Delivery(source.name, wrapped, tuple(sealed))
+        encrypted.append(
+            SealedBatch(cipher.encrypt(_nonce(number), batch, about), hashed, signature)
+        )
+    return Delivery(source.name, wrapped, tuple(encrypted))
 
 
 def receive(
@@ -123,7 +125,10 @@ def receive(
         ) from None
     opened = []
     for number, batch in enumerate(delivery.batches):
-        about, where = _about(run, source, number, count), f"batch {number + 1} of {source}"
+        about, where = (
+            _associated_data(run, source, number, count),
+            f"batch {number + 1} of {source}",
+        )
         try:
             records = cipher.decrypt(_nonce(number), batch.sealed, about)
         except InvalidTag:
@@ -162,7 +167,7 @@ def _hpke(suite: ClassicalSuite) -> hpke.Suite:
     return hpke.Suite(suite.kem, hpke.KDF.HKDF_SHA256, hpke.AEAD.AES_256_GCM)
 
 
-def _about(run: Digest, source: str, number: int, count: int) -> bytes:
+def _associated_data(run: Digest, source: str, number: int, count: int) -> bytes:
     return encode([_BATCH_LABEL, run, source, number, count])
 
 

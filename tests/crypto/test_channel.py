@@ -168,12 +168,12 @@ def test_names_of_a_link_stand_in_order() -> None:
 
 def test_a_record_opens_once_and_for_its_kind_direction_epoch_and_session() -> None:
     keys = session()
-    first, second = (Sender(keys, A).seal("update", b"secret") for _ in range(2))
+    first, second = (Sender(keys, A).encrypt("update", b"secret") for _ in range(2))
     assert first == second  # a new sender begins anew: keys are never stored
     opened = Receiver(keys, A)
-    assert opened.open("update", first) == b"secret"
+    assert opened.decrypt("update", first) == b"secret"
     with pytest.raises(ChannelError, match="replayed"):
-        opened.open("update", first)
+        opened.decrypt("update", first)
     for receiver, kind, record in (
         (Receiver(keys, A), "model", first),
         (Receiver(keys, B), "update", first),
@@ -186,7 +186,7 @@ def test_a_record_opens_once_and_for_its_kind_direction_epoch_and_session() -> N
         (Receiver(keys, A), "update", first[:7]),
     ):
         with pytest.raises(ChannelError, match="expected"):
-            receiver.open(kind, record)
+            receiver.decrypt(kind, record)
 
 
 def test_another_epoch_or_direction_changes_the_key_and_what_is_authenticated() -> None:
@@ -194,12 +194,12 @@ def test_another_epoch_or_direction_changes_the_key_and_what_is_authenticated() 
     keys = session()
     for link in (replace(LINK, epoch=4), replace(LINK, chain=sha256(b"another"))):
         with pytest.raises(ChannelError, match="fails to decrypt"):
-            Receiver(replace(keys, link=link), A).open(
-                "update", Sender(keys, A).seal("update", b"")
+            Receiver(replace(keys, link=link), A).decrypt(
+                "update", Sender(keys, A).encrypt("update", b"")
             )
     mirrored = SessionKeys(LINK, keys.upward, keys.upward)
     with pytest.raises(ChannelError, match="fails to decrypt"):
-        Receiver(mirrored, B).open("update", Sender(mirrored, A).seal("update", b""))
+        Receiver(mirrored, B).decrypt("update", Sender(mirrored, A).encrypt("update", b""))
 
 
 @given(st.lists(st.integers(0, 3000), max_size=60))
@@ -209,32 +209,32 @@ def test_the_window_is_a_set_of_numbers_that_forgets_the_oldest(order: list[int]
     sealed = dict.fromkeys(order, b"")
     for number in sorted(sealed):
         sender._next = number  # the records between are lost
-        sealed[number] = sender.seal("update", b"")
+        sealed[number] = sender.encrypt("update", b"")
     seen: set[int] = set()
     for number in order:
         if number in seen or number <= max(seen, default=0) - records.WINDOW:
             with pytest.raises(ChannelError, match=r"replayed|too old"):
-                receiver.open("update", sealed[number])
+                receiver.decrypt("update", sealed[number])
         else:
-            receiver.open("update", sealed[number])
+            receiver.decrypt("update", sealed[number])
             seen.add(number)
 
 
 def test_where_order_matters_the_next_number_alone_is_taken() -> None:
     keys = session()
     sender, receiver = Sender(keys, A), Receiver(keys, A, ordered=True)
-    first, second = sender.seal("block", b"1"), sender.seal("block", b"2")
+    first, second = sender.encrypt("block", b"1"), sender.encrypt("block", b"2")
     with pytest.raises(ChannelError, match="number 0, the next one"):
-        receiver.open("block", second)
-    assert [receiver.open("block", record) for record in (first, second)] == [b"1", b"2"]
+        receiver.decrypt("block", second)
+    assert [receiver.decrypt("block", record) for record in (first, second)] == [b"1", b"2"]
 
 
 def test_no_number_serves_twice_under_a_key(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(records, "RECORDS_MAX", 2)
     sender = Sender(session(), A)
-    assert sender.seal("update", b"")[:8] != sender.seal("update", b"")[:8]
+    assert sender.encrypt("update", b"")[:8] != sender.encrypt("update", b"")[:8]
     with pytest.raises(ChannelError, match="at most 2 records"):
-        sender.seal("update", b"")
+        sender.encrypt("update", b"")
 
 
 def test_a_replayed_offer_does_not_cut_a_session_that_works() -> None:
@@ -243,11 +243,11 @@ def test_a_replayed_offer_does_not_cut_a_session_that_works() -> None:
     replayed = begin().message
     _, useless = answer(LINK, replayed, SEED, SIGNERS[B], KEYS[A])
     high.renew(useless)
-    assert low.open("update", high.seal("update", b"still")) == b"still"
-    assert high.open("update", low.seal("update", b"open")) == b"open"
+    assert low.decrypt("update", high.encrypt("update", b"still")) == b"still"
+    assert high.decrypt("update", low.encrypt("update", b"open")) == b"open"
 
     renewed = session(secret=bytes([9]) * 32)  # after a crash of the first member
     low = Channel(A, renewed)
     high.renew(renewed)
-    assert high.open("update", low.seal("update", b"again")) == b"again"
-    assert low.open("update", high.seal("update", b"both ways")) == b"both ways"
+    assert high.decrypt("update", low.encrypt("update", b"again")) == b"again"
+    assert low.decrypt("update", high.encrypt("update", b"both ways")) == b"both ways"

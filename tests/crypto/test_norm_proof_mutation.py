@@ -45,7 +45,7 @@ from tests.support.places import CAMPAIGN, ROOT
 SAMPLE = 4
 """One mutant of so many is taken in the normal suite."""
 EQUIVALENT = {
-    "crypto/norm_proof/aggregate:_without: raise"
+    "crypto/norm_proof/aggregate:_subtract_centres: raise"
     " ProofError('sum of payloads: expected shorter entries')": (
         "what is out of range with the centres is so without them, and the next check says the same"
     ),

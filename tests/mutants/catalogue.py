@@ -86,7 +86,7 @@ PBFT = (
     mutant(
         "pbft-few-prepares",
         "4.2: prepared takes 2f + 1 votes",
-        (PbftNode._proven, "convinces", "blocks"),
+        (PbftNode._is_proven, "convinces", "blocks"),
     ),
     mutant(
         "pbft-no-commit",
@@ -101,7 +101,7 @@ PBFT = (
     mutant(
         "pbft-no-timeout",
         "4.4: a timeout starts a view change",
-        (PbftNode._expired, "self._change_view(log, log.view + 1)", "()"),
+        (PbftNode._on_timeout, "self._change_view(log, log.view + 1)", "()"),
     ),
     mutant(
         "pbft-returns",
@@ -192,14 +192,14 @@ SCP = (
         "step 3: a vote to commit needs a confirmed ballot",
         (
             Balloting._is_prepared,
-            "self.tally.ratifies(lambda said: said.prepared(ballot))",
+            "self.tally.ratifies(lambda pledge: pledge.prepared(ballot))",
             "self._may_accept(ballot)",
         ),
     ),
     mutant(
         "scp-accepts-any-commit",
         "step 4: a commit is accepted by federated voting",
-        (Balloting._accept_commit, "said.commits(value, low, high)", "said.value == value"),
+        (Balloting._accept_commit, "pledge.commits(value, low, high)", "pledge.value == value"),
     ),
     mutant(
         "scp-confirm-any-prepared",
@@ -216,7 +216,7 @@ SCP = (
     mutant(
         "scp-never-externalizes",
         "step 7: a confirmed commit is externalized",
-        (Balloting._confirm_commit, "if found:", "if False:"),
+        (Balloting._confirm_commit, "if interval:", "if False:"),
     ),
     mutant(
         "scp-ballot-below-high",
@@ -234,7 +234,7 @@ OTHERS = (
     mutant(
         "majority-votes-again",
         "one vote in a slot",
-        (MajorityNode._justified, " or self._node in slot.votes", ""),
+        (MajorityNode._on_justified, " or self._node in slot.votes", ""),
     ),
     mutant(
         "majority-few-votes",
@@ -260,13 +260,13 @@ OTHERS = (
     mutant(
         "judging-few-accept",
         "acceptance takes a quorum of verdicts",
-        (JudgingNode._suffice, "_trust.convinces", "_trust.blocks"),
+        (JudgingNode._is_decisive, "_trust.convinces", "_trust.blocks"),
     ),
     mutant(
         "judging-one-rejects",
         "rejection takes a blocking set of verdicts",
         (
-            JudgingNode._suffice,
+            JudgingNode._is_decisive,
             "test(self._node, judges)",
             "test(self._node, judges) if accept else bool(judges)",
         ),
@@ -279,7 +279,7 @@ OTHERS = (
     mutant(
         "judging-no-deadline",
         "a slot without a candidate ends at a deadline",
-        (JudgingNode._expired, "slot.proposals or self._node in slot.verdicts", "True"),
+        (JudgingNode._on_timeout, "slot.proposals or self._node in slot.verdicts", "True"),
     ),
 )
 
@@ -347,7 +347,7 @@ DETAILS = (
         "judging-any-candidate",
         "verdicts count for their own candidate only",
         (
-            JudgingNode._suffice,
+            JudgingNode._is_decisive,
             "slot.judges.get(judgement, 0)",
             (
                 "self._trust.members(n for n, said in slot.verdicts.items()"

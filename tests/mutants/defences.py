@@ -109,8 +109,8 @@ _MASKS = (
     Defence(
         "masks that are no noise",
         "crypto/masking/field.py",
-        'found = np.frombuffer(piece, "<u4")',
-        'found = np.frombuffer(piece, "<u4") >> 8',
+        'words = np.frombuffer(piece, "<u4")',
+        'words = np.frombuffer(piece, "<u4") >> 8',
         _DISPUTES + "a_masked_vector_is_noise_to_whoever_has_no_seed",
     ),
 )
@@ -431,8 +431,8 @@ _JUDGEMENT = (
     Defence(
         "a leader that adds up wrongly hides behind a cheat",
         "crypto/masking/dispute.py",
-        "adder=not np.array_equal(found, masked_sum)",
-        "adder=not masks and not np.array_equal(found, masked_sum)",
+        "adder=not np.array_equal(expected_sum, masked_sum)",
+        "adder=not masks and not np.array_equal(expected_sum, masked_sum)",
         _DISPUTES + "nobody_who_adds_up_wrongly_hides_behind_a_cheat",
     ),
 )
@@ -566,7 +566,7 @@ _SESSIONS = (
     Defence(
         "the offer of another epoch",
         "crypto/channel/handshake.py",
-        "if found != link.fields or not isinstance(raw, bytes):",
+        "if link_fields != link.fields or not isinstance(raw, bytes):",
         "if not isinstance(raw, bytes):",
         _CHANNEL + "no_other_offer_is_answered",
     ),
@@ -778,9 +778,9 @@ _PUBLISHED = (
     Defence(
         "H5: parameters that are no secret",
         "crypto/homomorphic/bfv.py",
-        "made = seal.SEALContext(given, True, seal.SEC_LEVEL_TYPE.TC128)",
+        "seal_context = seal.SEALContext(seal_parameters, True, seal.SEC_LEVEL_TYPE.TC128)",
         "given.set_coeff_modulus(seal.CoeffModulus.Create(DEGREE, [54, 54, 54, 54, 55]))\n"
-        "    made = seal.SEALContext(given, True, seal.SEC_LEVEL_TYPE.NONE)",
+        "    seal_context = seal.SEALContext(seal_parameters, True, seal.SEC_LEVEL_TYPE.NONE)",
         _FLAWS + "h5_parameters_below_128_bits_are_refused",
     ),
 )

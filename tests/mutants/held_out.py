@@ -13,7 +13,7 @@ _MUTANTS = (
     mutant(
         "pbft-mixes-prepares",
         "the prepares of a quorum are for one value",
-        (PbftNode._proven, "voters.get(key, 0)", "spoke.get(key[0], 0)"),
+        (PbftNode._is_proven, "voters.get(key, 0)", "spoke.get(key[0], 0)"),
     ),
     mutant(
         "pbft-any-claim",
@@ -71,7 +71,7 @@ _MUTANTS = (
         "one verdict of a missed deadline does not end the slot",
         (
             JudgingNode._newly_justified,
-            "self._suffice(slot, (NO_CANDIDATE, False))",
+            "self._is_decisive(slot, (NO_CANDIDATE, False))",
             "slot.judges.get((NO_CANDIDATE, False))",
         ),
     ),
@@ -79,7 +79,7 @@ _MUTANTS = (
         "judging-after-deadline",
         "a proposal that arrives after the deadline gets no verdict",
         (JudgingNode._receive_proposal, "accusation or self._node in slot.verdicts", "accusation"),
-        (JudgingNode._validated, " or self._node in slot.verdicts", ""),
+        (JudgingNode._on_validated, " or self._node in slot.verdicts", ""),
     ),
 )
 

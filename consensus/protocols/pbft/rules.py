@@ -101,7 +101,7 @@ def contradicts(first: PbftStatement, second: PbftStatement) -> str | None:
     # A node accepts one proposal in a view; all that it says of that view names its value
     # (PBFT 4.2: "it has not accepted a pre-prepare for view v and sequence number n containing a
     # different digest"; 4.4: what a view change claims was prepared in that view at its sender).
-    one, other = _accepted(first), _accepted(second)
+    one, other = _accepted_proposal(first), _accepted_proposal(second)
     if one is not None and other is not None and one[0] == other[0] and one[1] != other[1]:
         return f"two values in view {one[0]}"
     match first, second:
@@ -113,12 +113,12 @@ def contradicts(first: PbftStatement, second: PbftStatement) -> str | None:
             ViewChange() as change,
             ViewCommit() as commit,
         ):
-            return _forgotten((commit.view, commit.value), change)
+            return _omits_prepared((commit.view, commit.value), change)
         case _:
             return None
 
 
-def _accepted(statement: Statement) -> Prepared | None:
+def _accepted_proposal(statement: Statement) -> Prepared | None:
     """The proposal that a statement of PBFT shows its signer to have accepted."""
     match statement:
         case PrePrepare() | NewView() | ViewPrepare() | ViewCommit():
@@ -129,7 +129,7 @@ def _accepted(statement: Statement) -> Prepared | None:
             return None
 
 
-def _forgotten(prepared: Prepared, change: ViewChange) -> str | None:
+def _omits_prepared(prepared: Prepared, change: ViewChange) -> str | None:
     """Whether a view change omits a value that its sender had prepared (amnesia)."""
     view = prepared[0]
     if view >= change.view:
@@ -146,7 +146,7 @@ def _two_changes(earlier: ViewChange, later: ViewChange) -> str | None:
     if earlier.view == later.view:
         return f"two view changes to view {earlier.view}"
     before, after = claim_of(earlier), claim_of(later)
-    if before is not None and (reason := _forgotten(before, later)):
+    if before is not None and (reason := _omits_prepared(before, later)):
         return reason
     # Nothing is prepared in a view below the one asked for: what was not prepared when a node
     # asked for a view can later have been prepared only in that view or above.

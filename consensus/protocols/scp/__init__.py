@@ -1,7 +1,7 @@
 """The Stellar Consensus Protocol, complete: nomination, then balloting, by federated voting.
 
     voting      who accepts and who confirms, over grouped statements
-    pledges     what a statement of the ballot protocol says, in the four terms that voting needs
+    predicates  what a statement of the ballot protocol says, in the four terms that voting needs
     order       which statements are sane, which of two is newer, which two convict their signer
     leaders     whose nominations a node follows
     nomination  from justified values to one composite candidate

@@ -22,24 +22,24 @@ def candidates_of(
 
     No ballot below a useless top is useful.
     """
-    found: dict[tuple[int, Digest], Ballot] = {}  # hashed and sorted faster than ballots
+    ballots: dict[tuple[int, Digest], Ballot] = {}  # hashed and sorted faster than ballots
     for top in tops:
         if useful(top):
             for group in tally.groups.values():
                 for each in group.meaning.candidates(top):
-                    found[each.counter, each.value] = each
-    if len(found) < 2:
-        return [each for each in found.values() if useful(each)]
-    return [found[key] for key in sorted(found, reverse=True) if useful(found[key])]
+                    ballots[each.counter, each.value] = each
+    if len(ballots) < 2:
+        return [each for each in ballots.values() if useful(each)]
+    return [ballots[key] for key in sorted(ballots, reverse=True) if useful(ballots[key])]
 
 
 def boundaries_of(tally: BallotTally, value: Digest) -> Sequence[int]:
     """The counters at which the set of nodes behind the commit of a value may change."""
-    found: set[int] = set()
+    boundaries: set[int] = set()
     for group in tally.groups.values():
         if group.meaning.value == value:
-            found.update(group.meaning.boundaries)
-    return sorted(found, reverse=True)
+            boundaries.update(group.meaning.boundaries)
+    return sorted(boundaries, reverse=True)
 
 
 def highest_interval(
@@ -50,11 +50,11 @@ def highest_interval(
     `boundaries` are sorted highest first. If ``holds`` is true of a range, it must be true of every
     part of it.
     """
-    found: tuple[int, int] | None = None
+    interval: tuple[int, int] | None = None
     for counter in boundaries:
-        high = found[1] if found else counter
+        high = interval[1] if interval else counter
         if holds(counter, high):
-            found = (counter, high)
-        elif found:
+            interval = (counter, high)
+        elif interval:
             break
-    return found
+    return interval

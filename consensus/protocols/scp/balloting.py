@@ -40,7 +40,7 @@ Snapshot = tuple[tuple[Hashable, ...], frozenset[tuple[NodeId, BallotStatement]]
 """The values of `_STATE`, and the latest statement of each node."""
 _STATE = (
     *("phase", "composite", "b", "p", "p_prime", "h", "c", "z"),
-    *("_own", "_said", "_moved", "_heard", "_timer_runs", "_announced"),
+    *("_own", "_last_sent", "_moved", "_heard", "_timer_runs", "_announced"),
 )
 """The mutable state of the ballots, besides the tally."""
 
@@ -74,7 +74,7 @@ class Balloting:
         self._bit = bit
         self._timeouts = timeouts
         self._own: BallotStatement | None = None
-        self._said: BallotStatement | None = None
+        self._last_sent: BallotStatement | None = None
         self._depth = 0
         self._moved = False
         self._heard = False
@@ -122,7 +122,7 @@ class Balloting:
             raise ProtocolError("expected Recall before this node's first statement in the slot")
         self.phase, self.b, self.p, self.p_prime, self.h, self.c, self.z = standing_of(statement)
         check_invariants(self.phase, self.b, self.p, self.p_prime, self.h, self.c)
-        self._own = self._said = statement
+        self._own = self._last_sent = statement
         self.tally.changed()
         self.tally.record(self._node, self._bit, self.tally.group(statement))
         return (Broadcast(statement), *self._outputs())
@@ -133,10 +133,10 @@ class Balloting:
 
     def restore(self, snapshot: Snapshot, bits: Mapping[NodeId, int]) -> None:
         """Return to the state of a snapshot; the ballots must be newly opened for the same slot."""
-        state, said = snapshot
+        state, statements = snapshot
         for name, value in zip(_STATE, state, strict=True):
             setattr(self, name, value)
-        self.tally.restore(said, bits)
+        self.tally.restore(statements, bits)
 
     # Advancing: the transitions that one new statement allows.
 
@@ -162,7 +162,7 @@ class Balloting:
 
     def _may_accept(self, ballot: Ballot) -> bool:
         return self.tally.accepts(
-            lambda said: said.prepares(ballot), lambda said: said.prepared(ballot)
+            lambda pledge: pledge.prepares(ballot), lambda pledge: pledge.prepared(ballot)
         )
 
     def _may_raise_p(self, ballot: Ballot) -> bool:
@@ -203,7 +203,7 @@ class Balloting:
         return self.h is None or self.h < ballot
 
     def _is_prepared(self, ballot: Ballot) -> bool:
-        return self.tally.ratifies(lambda said: said.prepared(ballot))
+        return self.tally.ratifies(lambda pledge: pledge.prepared(ballot))
 
     def _lowest_commit(self, high: Ballot) -> Ballot | None:
         """The new c, if h rises to ``high`` (step 3).
@@ -247,13 +247,13 @@ class Balloting:
 
         def accepted(low: int, high: int) -> bool:
             return self.tally.accepts(
-                lambda said: said.commits(value, low, high),
-                lambda said: said.committed(value, low, high),
+                lambda pledge: pledge.commits(value, low, high),
+                lambda pledge: pledge.committed(value, low, high),
             )
 
-        found = highest_interval(boundaries, accepted)
-        if found and found[1] > floor:
-            self._set_commit(Ballot(found[0], value), Ballot(found[1], value))
+        interval = highest_interval(boundaries, accepted)
+        if interval and interval[1] > floor:
+            self._set_commit(Ballot(interval[0], value), Ballot(interval[1], value))
 
     def _set_commit(self, low: Ballot, high: Ballot) -> None:
         """Accept a commit (steps 4 and 6): from now on the value is fixed."""
@@ -277,24 +277,26 @@ class Balloting:
         value = hint.value
         if self.c is None or value != self.c.value:
             return
-        found = highest_interval(
+        interval = highest_interval(
             boundaries_of(self.tally, value),
-            lambda low, high: self.tally.ratifies(lambda said: said.committed(value, low, high)),
+            lambda low, high: self.tally.ratifies(
+                lambda pledge: pledge.committed(value, low, high)
+            ),
         )
-        if found:  # step 7
-            self.c, self.h = Ballot(found[0], value), Ballot(found[1], value)
+        if interval:  # step 7
+            self.c, self.h = Ballot(interval[0], value), Ballot(interval[1], value)
             self._raise_to(self.h)
             self.phase = Phase.EXTERNALIZE
             self._restate()
 
-    def _catch_up(self, heard: int) -> bool:
+    def _catch_up(self, heard_counter: int) -> bool:
         """Go to the lowest counter with no v-blocking set ahead (step 9).
 
-        `heard` is the counter of the newest statement. Unless b has moved since the last call, only
-        a counter above b can change the result.
+        `heard_counter` is the counter of the newest statement. Unless b has moved since the last
+        call, only a counter above b can change the result.
         """
         counter = self.b.counter if self.b is not None else 0
-        if self.phase is Phase.EXTERNALIZE or (heard <= counter and not self._moved):
+        if self.phase is Phase.EXTERNALIZE or (heard_counter <= counter and not self._moved):
             return False
         self._moved = False
         if not self._blocked_above(counter):
@@ -306,7 +308,7 @@ class Balloting:
         return False
 
     def _blocked_above(self, counter: int) -> bool:
-        return self.tally.blocks(self.tally.senders(lambda said: said.counter > counter))
+        return self.tally.blocks(self.tally.senders(lambda pledge: pledge.counter > counter))
 
     # Moving b, and saying so.
 
@@ -355,8 +357,8 @@ class Balloting:
     def _outputs(self) -> tuple[Output, ...]:
         """The outputs of a step: this node's last statement, the timer and the decision."""
         outputs: tuple[Output, ...] = ()
-        if self._own is not self._said and self._own is not None and self.b is not None:
-            self._said = self._own
+        if self._own is not self._last_sent and self._own is not None and self.b is not None:
+            self._last_sent = self._own
             outputs = (Record(self._own), Broadcast(self._own))
         outputs += self._timer()
         if self.c is not None and self.decided and not self._announced:
@@ -375,7 +377,7 @@ class Balloting:
             counter = self.b.counter
             # CONFIRM and EXTERNALIZE count whatever their counter: they vote for (inf, x).
             if self.tally.convinces(
-                self.tally.senders(lambda said: said.votes_prepare.counter >= counter)
+                self.tally.senders(lambda pledge: pledge.votes_prepare.counter >= counter)
             ):
                 self._heard = self._timer_runs = True
                 delay = self._timeouts.ballot_delay_us(counter)

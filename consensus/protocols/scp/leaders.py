@@ -89,16 +89,16 @@ class Electorate:
 
     def leaders(self, slot: int, previous: Digest, round_number: int) -> frozenset[NodeId]:
         """The leader of a round, or several in case of a tie: neighbours of the top priority."""
-        top, found = 0, [self.node]
+        top, elected = 0, [self.node]
         for node, share in self.weights:
             if draw(slot, previous, Tag.NEIGHBOUR, round_number, node) > share:
                 continue
             priority = draw(slot, previous, Tag.PRIORITY, round_number, node)
             if priority > top:
-                top, found = priority, [node]
+                top, elected = priority, [node]
             elif priority == top:
-                found.append(node)
-        return frozenset(found)
+                elected.append(node)
+        return frozenset(elected)
 
 
 @lru_cache(_ELECTIONS_MAX)

@@ -29,8 +29,7 @@ from ...messages import (
 from ...quorums.bitsets import SliceMask, Trust
 from ...quorums.sets import QuorumSet, check_sane, quorum_set_digest
 from ...statements import BallotStatement, Externalized, Nominate, ScpStatement, Statement
-from . import balloting, nomination
-from . import predicates as pledges
+from . import balloting, nomination, predicates
 from .balloting import Balloting
 from .leaders import electorate_of
 from .nomination import Combine, Nomination
@@ -44,7 +43,7 @@ LEARNED_MAX = 4096
 
 @dataclass(slots=True, eq=False)
 class _Slot:
-    """The open slot."""
+    """A node's nomination and balloting in the open slot."""
 
     slot: int
     begun: Begin
@@ -88,7 +87,7 @@ class ScpNode:
         self._trust = trust
         self._timeouts = timeouts or ScpTimeouts()
         self._combine = combine
-        self._known: dict[Digest, SliceMask] = dict(trust.masks)
+        self._quorum_masks: dict[Digest, SliceMask] = dict(trust.masks)
         self._open: _Slot | None = None
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
@@ -109,9 +108,9 @@ class ScpNode:
             raise ProtocolError("expected Begin before any other input")
         match event:
             case Justified():
-                return self._justified(slot, event)
+                return self._on_justified(slot, event)
             case TimerExpired():
-                return self._expired(slot, event)
+                return self._on_timeout(slot, event)
             case Recall():
                 return self._recall(slot, event)
             case Receive():
@@ -126,15 +125,15 @@ class ScpNode:
         slot = self._open
         if slot is None:
             raise ProtocolError("expected a slot to be open")
-        learned = tuple(self._known.items())[len(self._trust.masks) :]
+        learned = tuple(self._quorum_masks.items())[len(self._trust.masks) :]
         protocols = slot.nomination.snapshot(), slot.balloting.snapshot()
         return slot.begun, learned, slot.combined, *protocols
 
     def restore(self, snapshot: Snapshot, /) -> None:
         """Return to the state of a snapshot; cached comparisons are recomputed."""
         begun, learned, combined, nomination, balloting = snapshot
-        self._known = {**self._trust.masks, **dict(learned)}
-        self._open = slot = self._opened(begun)
+        self._quorum_masks = {**self._trust.masks, **dict(learned)}
+        self._open = slot = self._open_slot(begun)
         slot.combined = combined
         slot.nomination.restore(nomination, self._trust.bits)
         slot.balloting.restore(balloting, self._trust.bits)
@@ -143,12 +142,12 @@ class ScpNode:
         before = self._open
         if before is not None and event.slot <= before.slot:
             raise ProtocolError(f"expected a slot after {before.slot}, found {event.slot}")
-        self._open = self._opened(event)
+        self._open = self._open_slot(event)
         if before is None:
             return ()
         return (*before.nomination.stop(), *before.balloting.stop())
 
-    def _opened(self, event: Begin) -> _Slot:
+    def _open_slot(self, event: Begin) -> _Slot:
         node, number = self._node, event.slot
         own, claim = self._trust.mask_of(node), self._trust.digests[node]
         bit = self._trust.bits[node]
@@ -163,10 +162,15 @@ class ScpNode:
                 bit,
                 electorate_of(node, self._trust, event.excluded),
                 self._timeouts,
-                Tally(own, self._known, nomination.read),
+                Tally(own, self._quorum_masks, nomination.read),
             ),
             Balloting(
-                number, claim, node, bit, self._timeouts, Tally(own, self._known, pledges.read)
+                number,
+                claim,
+                node,
+                bit,
+                self._timeouts,
+                Tally(own, self._quorum_masks, predicates.read),
             ),
         )
 
@@ -176,16 +180,16 @@ class ScpNode:
             check_sane(quorum_set)
         except QuorumSetError:
             return ()
-        if len(self._known) < LEARNED_MAX + len(self._trust.masks):
-            self._known[quorum_set_digest(quorum_set)] = self._trust.compile(quorum_set)
+        if len(self._quorum_masks) < LEARNED_MAX + len(self._trust.masks):
+            self._quorum_masks[quorum_set_digest(quorum_set)] = self._trust.compile(quorum_set)
         return ()
 
-    def _justified(self, slot: _Slot, event: Justified) -> tuple[Output, ...]:
+    def _on_justified(self, slot: _Slot, event: Justified) -> tuple[Output, ...]:
         if event.slot != slot.slot:
             return ()
         return self._after_nomination(slot, slot.nomination.justify(event.value))
 
-    def _expired(self, slot: _Slot, event: TimerExpired) -> tuple[Output, ...]:
+    def _on_timeout(self, slot: _Slot, event: TimerExpired) -> tuple[Output, ...]:
         if event.slot != slot.slot:
             return ()
         if event.timer == NOMINATION_TIMER:
@@ -196,9 +200,9 @@ class ScpNode:
 
     def _recall(self, slot: _Slot, event: Recall) -> tuple[Output, ...]:
         """Resume after a crash from the newest statement of nomination and of balloting."""
-        said = [each for each in event.statements if each.slot == slot.slot]
-        nominations = [each for each in said if isinstance(each, Nominate)]
-        ballots = [each for each in said if isinstance(each, BallotStatement)]
+        recalled = [each for each in event.statements if each.slot == slot.slot]
+        nominations = [each for each in recalled if isinstance(each, Nominate)]
+        ballots = [each for each in recalled if isinstance(each, BallotStatement)]
         outputs: tuple[Output, ...] = ()
         if nominations:
             outputs += slot.nomination.recall(nominations[-1])
@@ -223,10 +227,10 @@ class ScpNode:
             outputs += slot.nomination.receive(sender, bit, named)
             return self._after_nomination(slot, outputs)
         if isinstance(statement, BallotStatement):
-            said = slot.balloting.tally
-            pledged = said.group(statement)
-            if said.latest.get(sender) not in pledged.follows:
-                newer, outputs = self._judge(said, sender, pledged)
+            ballots = slot.balloting.tally
+            pledged = ballots.group(statement)
+            if ballots.latest.get(sender) not in pledged.follows:
+                newer, outputs = self._judge(ballots, sender, pledged)
                 if not newer:
                     return outputs
             outputs += slot.balloting.receive(sender, bit, pledged)
@@ -242,7 +246,7 @@ class ScpNode:
         """Check a statement and compare it with the sender's latest; return whether it counts."""
         statement, latest = group.heard, tally.latest.get(sender)
         if not group.members:  # equal statements were checked when the first one came
-            reason = self._what_is_wrong(statement)
+            reason = self._rejection_reason(statement)
             if reason is not None:
                 return False, (Reject(sender, reason),)
         if latest is group:
@@ -254,8 +258,11 @@ class ScpNode:
             return newer, (Accuse(sender, latest.statement, statement),)
         return newer, ()
 
-    def _what_is_wrong(self, statement: ScpStatement) -> str | None:
-        if not isinstance(statement, Externalized) and statement.quorum_set not in self._known:
+    def _rejection_reason(self, statement: ScpStatement) -> str | None:
+        if (
+            not isinstance(statement, Externalized)
+            and statement.quorum_set not in self._quorum_masks
+        ):
             return f"the claimed quorum set {statement.quorum_set.hex()[:16]} is not known"
         return malformed(statement)
 

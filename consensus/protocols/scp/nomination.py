@@ -119,7 +119,7 @@ class Nomination:
         self._stopped = False
         self._timer_runs = False
         self._own: Nominate | None = None
-        self._said: Nominate | None = None
+        self._last_sent: Nominate | None = None
 
     def justify(self, value: Digest) -> tuple[Output, ...]:
         """A value may be voted for from now on; the first one opens the first round."""
@@ -163,7 +163,7 @@ class Nomination:
             raise ProtocolError("expected Recall before this node's first statement in the slot")
         self._votes.update(statement.votes)
         self._accepted.update(statement.accepted)
-        self._own = self._said = statement
+        self._own = self._last_sent = statement
         self.tally.changed()
         self.tally.record(self._node, self._bit, self.tally.group(statement))
         return (Broadcast(statement),)
@@ -177,19 +177,19 @@ class Nomination:
             frozenset(self._votes),
             frozenset(self._accepted),
             (self._round, self._stopped, self._timer_runs),
-            (self._own, self._said),
+            (self._own, self._last_sent),
             self.tally.snapshot(),
         )
 
     def restore(self, snapshot: Snapshot, bits: Mapping[NodeId, int]) -> None:
         """Return to the state of a snapshot; the nomination must be new, and of the same slot."""
-        leaders, candidates, justified, votes, accepted, progress, stated, said = snapshot
+        leaders, candidates, justified, votes, accepted, progress, stated, statements = snapshot
         self.leaders, self.candidates = set(leaders), set(candidates)
         self._justified = dict.fromkeys(justified)
         self._votes, self._accepted = set(votes), set(accepted)
         self._round, self._stopped, self._timer_runs = progress
-        self._own, self._said = stated
-        self.tally.restore(said, bits)
+        self._own, self._last_sent = stated
+        self.tally.restore(statements, bits)
 
     def stop(self) -> tuple[Output, ...]:
         """Nominate no further: the slot is decided, or the next one opens."""
@@ -245,9 +245,9 @@ class Nomination:
             valid = [value for value in leader.votes if value in self._justified]
         new = [value for value in valid if value not in self._votes]
         if new:
-            self._votes.add(max(new, key=self._lot))
+            self._votes.add(max(new, key=self._value_priority))
 
-    def _lot(self, value: Digest) -> tuple[int, Digest]:
+    def _value_priority(self, value: Digest) -> tuple[int, Digest]:
         lot = leaders.draw(self._slot, self._previous, leaders.Tag.VALUE, self._round, value)
         return lot, value
 
@@ -293,9 +293,9 @@ class Nomination:
 
     def _outputs(self) -> tuple[Output, ...]:
         stopped = self._cancel_timer() if self.candidates else ()
-        if self._own is self._said or self._own is None:
+        if self._own is self._last_sent or self._own is None:
             return stopped
-        self._said = self._own
+        self._last_sent = self._own
         return (Record(self._own), Broadcast(self._own), *stopped)
 
     def _cancel_timer(self) -> tuple[Output, ...]:

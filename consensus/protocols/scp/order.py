@@ -37,16 +37,16 @@ def malformed(statement: ScpStatement) -> str | None:
     """Say which rule a statement breaks in itself, or None if it is sane."""
     match statement:
         case Nominate():
-            return _insane_nominate(statement)
+            return _nominate_defect(statement)
         case Prepare():
-            return _insane_prepare(statement)
+            return _prepare_defect(statement)
         case Confirm():
-            return _insane_confirm(statement)
+            return _confirm_defect(statement)
         case Externalized():
-            return _insane_externalized(statement)
+            return _externalized_defect(statement)
 
 
-def _insane_nominate(statement: Nominate) -> str | None:
+def _nominate_defect(statement: Nominate) -> str | None:
     if not statement.votes and not statement.accepted:
         return "expected a nomination of at least one value, found none"
     for values in (statement.votes, statement.accepted):
@@ -59,12 +59,12 @@ def _insane_nominate(statement: Nominate) -> str | None:
     return None
 
 
-def _insane_prepare(statement: Prepare) -> str | None:
+def _prepare_defect(statement: Prepare) -> str | None:
     ballot, prepared = statement.ballot, statement.prepared
     prime, low, high = statement.prepared_prime, statement.commit_counter, statement.high_counter
     for each in (ballot, prepared, prime):
         if each is not None and not _is_ballot(each):
-            return _strange(each)
+            return _describe_bad_ballot(each)
     if prepared is not None and prime is not None and not aborts(prepared, prime):
         return "expected p' below p and incompatible with it"
     if high < 0 or (high and (prepared is None or high > prepared.counter)):
@@ -74,10 +74,10 @@ def _insane_prepare(statement: Prepare) -> str | None:
     return None
 
 
-def _insane_confirm(statement: Confirm) -> str | None:
+def _confirm_defect(statement: Confirm) -> str | None:
     ballot, low, high = statement.ballot, statement.commit_counter, statement.high_counter
     if not _is_ballot(ballot):
-        return _strange(ballot)
+        return _describe_bad_ballot(ballot)
     if not 1 <= low <= high <= ballot.counter:
         return f"expected 1 <= nC <= nH <= {ballot.counter}, found nC {low} and nH {high}"
     if not 1 <= statement.prepared_counter <= COUNTER_MAX:
@@ -85,10 +85,10 @@ def _insane_confirm(statement: Confirm) -> str | None:
     return None
 
 
-def _insane_externalized(statement: Externalized) -> str | None:
+def _externalized_defect(statement: Externalized) -> str | None:
     commit, high = statement.commit, statement.high_counter
     if not _is_ballot(commit):
-        return _strange(commit)
+        return _describe_bad_ballot(commit)
     if not commit.counter <= high <= COUNTER_MAX:
         return f"expected nH of {commit.counter} to {COUNTER_MAX}, found {high}"
     return None
@@ -98,7 +98,7 @@ def _is_ballot(ballot: Ballot) -> bool:
     return 1 <= ballot.counter <= COUNTER_MAX and len(ballot.value) == DIGEST_SIZE
 
 
-def _strange(ballot: Ballot) -> str:
+def _describe_bad_ballot(ballot: Ballot) -> str:
     return (
         f"expected a ballot of a counter of 1 to {COUNTER_MAX} and a value of {DIGEST_SIZE} bytes, "
         f"found counter {ballot.counter} and {len(ballot.value)} bytes"

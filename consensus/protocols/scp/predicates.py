@@ -92,10 +92,12 @@ class Pledge:
     def candidates(self, top: Ballot) -> Sequence[Ballot]:
         """The ballots up to ``top``, compatible with it, that this statement may help prepare."""
         value, counter = top.value, top.counter
-        found = [each for each in self.ballots if each.value == value and each.counter <= counter]
+        compatible = [
+            each for each in self.ballots if each.value == value and each.counter <= counter
+        ]
         if self.accepts_commit is not None and self.value == value:
-            found.append(top)  # CONFIRM and EXTERNALIZE vote for whatever is compatible
-        return found
+            compatible.append(top)  # CONFIRM and EXTERNALIZE vote for whatever is compatible
+        return compatible
 
 
 def read(statement: BallotStatement) -> Pledge:

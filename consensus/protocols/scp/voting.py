@@ -74,20 +74,20 @@ class Tally(Generic[StatementT, MeaningT]):
     def __init__(
         self,
         own: SliceMask,
-        known: Mapping[Digest, SliceMask],
+        quorum_masks: Mapping[Digest, SliceMask],
         read: Callable[[StatementT], MeaningT],
     ) -> None:
         """Start without statements.
 
-        `own` is the quorum set of the querying node. `known` has the quorum sets that statements
-        may claim, and may grow. `read` parses a statement for the predicates.
+        `own` is the quorum set of the querying node. `quorum_masks` has the quorum sets that
+        statements may claim, and may grow. `read` parses a statement for the predicates.
         """
         self.groups: dict[StatementT, Group[StatementT, MeaningT]] = {}
         """Each distinct latest statement with its senders."""
         self.latest: dict[NodeId, Group[StatementT, MeaningT]] = {}
         """The group of each node that has sent a statement."""
         self._own = own
-        self._known = known
+        self._quorum_masks = quorum_masks
         self._read = read
         self._claims: dict[Digest | None, int] = {}
         self._heard: dict[int, Group[StatementT, MeaningT]] = {}
@@ -100,15 +100,15 @@ class Tally(Generic[StatementT, MeaningT]):
 
     def group(self, statement: StatementT) -> Group[StatementT, MeaningT]:
         """The group of a statement: a new, empty one if no node's latest statement is equal."""
-        found = self._heard.get(id(statement))
-        if found is not None and found.heard is statement:
-            return found
-        found = self.groups.get(statement)
-        if found is not None:
-            self._heard.pop(id(found.heard), None)
-            found.heard = statement
-            self._heard[id(statement)] = found
-            return found
+        group = self._heard.get(id(statement))
+        if group is not None and group.heard is statement:
+            return group
+        group = self.groups.get(statement)
+        if group is not None:
+            self._heard.pop(id(group.heard), None)
+            group.heard = statement
+            self._heard[id(statement)] = group
+            return group
         claim = None if isinstance(statement, Externalized) else statement.quorum_set
         return Group(statement, self._read(statement), claim, statement)
 
@@ -157,20 +157,20 @@ class Tally(Generic[StatementT, MeaningT]):
         return frozenset((node, group.statement) for node, group in self.latest.items())
 
     def restore(
-        self, said: Iterable[tuple[NodeId, StatementT]], bits: Mapping[NodeId, int]
+        self, statements: Iterable[tuple[NodeId, StatementT]], bits: Mapping[NodeId, int]
     ) -> None:
         """Fill an empty tally with the latest statements of a snapshot."""
-        for node, statement in sorted(said, key=_by_node):
+        for node, statement in sorted(statements, key=_by_node):
             self.record(node, bits[node], self.group(statement))
 
     def senders(self, predicate: Callable[[MeaningT], bool]) -> int:
         """The bits of the nodes whose latest statement satisfies ``predicate``."""
         self._unanswered += 1
-        found = 0
+        senders = 0
         for group in self.groups.values():
             if predicate(group.meaning):
-                found |= group.members
-        return found
+                senders |= group.members
+        return senders
 
     def accepts(
         self, voted: Callable[[MeaningT], bool], accepted: Callable[[MeaningT], bool]
@@ -191,7 +191,7 @@ class Tally(Generic[StatementT, MeaningT]):
         if lacking > 0:
             for inner in own.inner_sets:
                 lacking -= is_blocking(inner, members)
-        return lacking <= 0 or self._no(lacking)
+        return lacking <= 0 or self._note_shortfall(lacking)
 
     def convinces(self, members: int) -> bool:
         """Whether ``members`` contains a quorum, by the claims made, that satisfies this node."""
@@ -202,16 +202,16 @@ class Tally(Generic[StatementT, MeaningT]):
                 lacking -= is_slice(inner, members)
             # The quorum is a subset of the members: if they contain no slice, it has none.
             if lacking > 0:
-                return self._no(lacking)
+                return self._note_shortfall(lacking)
         claims = [
-            (_SINGLETON if claim is None else self._known[claim], nodes)
+            (_SINGLETON if claim is None else self._quorum_masks[claim], nodes)
             for claim, nodes in self._claims.items()
         ]
-        return is_slice(own, greatest_quorum_mask(members, claims)) or self._no(1)
+        return is_slice(own, greatest_quorum_mask(members, claims)) or self._note_shortfall(1)
 
     # Asking no more often than needed.
 
-    def _no(self, lacking: int) -> bool:
+    def _note_shortfall(self, lacking: int) -> bool:
         """Return False for a query, and note the least number of nodes that it lacked."""
         self._unanswered -= 1
         if lacking < self._lacking:
@@ -239,5 +239,5 @@ class Tally(Generic[StatementT, MeaningT]):
             group.quiet_until = self._recorded + (self._lacking if self._one_by_one else 1) - 1
 
 
-def _by_node(said: tuple[NodeId, ScpStatement]) -> NodeId:
-    return said[0]
+def _by_node(entry: tuple[NodeId, ScpStatement]) -> NodeId:
+    return entry[0]

@@ -45,15 +45,20 @@ def minimum_blocking_set(
     Raises:
         SolverMissingError: A solver was requested and is not installed.
     """
-    kept = core(fbas)
-    search = _Search.of(kept.trust)
+    core_fbas = core(fbas)
+    search = _Search.of(core_fbas.trust)
     solver = solver_wanted(engine, sat.MODULE, sat.GAIN)
     return by_engine(
         engine,
         lambda until: least(
-            kept, search.blockers.takes, lambda size: search.masks(size, until), search.any_mask
+            core_fbas,
+            search.blockers.takes,
+            lambda size: search.masks(size, until),
+            search.any_mask,
         ),
-        (lambda until: minimum_blocking_by_sat(kept, search.any_mask(), until)) if solver else None,
+        (lambda until: minimum_blocking_by_sat(core_fbas, search.any_mask(), until))
+        if solver
+        else None,
         deadline,
     )
 
@@ -74,7 +79,7 @@ class _Search:
         """Prepare the search in a core."""
         quorums = Classes.of(trust)
         thresholds = thresholds_of(trust, quorums.parts)
-        takes = tuple(map(partial(_takes, trust), quorums.parts, thresholds))
+        takes = tuple(map(partial(_possible_counts, trust), quorums.parts, thresholds))
         return cls(trust, quorums, Classes(quorums.parts, takes))
 
     def masks(self, size_max: int | None, deadline: Deadline) -> Iterator[int]:
@@ -158,7 +163,9 @@ class _Search:
         )
 
 
-def _takes(trust: TrustStructure, part: int, thresholds: frozenset[int] | None) -> tuple[int, ...]:
+def _possible_counts(
+    trust: TrustStructure, part: int, thresholds: frozenset[int] | None
+) -> tuple[int, ...]:
     """The counts of a class that a minimal blocking set can take: each just breaks a threshold."""
     size = part.bit_count()
     if thresholds is None:

@@ -55,16 +55,16 @@ def closed_form(fbas: Fbas) -> ClosedForm | None:
     if len(clusters) != 1 or not each_once(clusters[0]):
         return None
     (level,) = clusters
-    return _closed(level)
+    return _closed_form(level)
 
 
 def common_form(quorum_set: QuorumSet) -> ClosedForm:
     """The closed form if the nodes of this quorum set all declare it, and it names each once."""
     ((level, _),) = Fbas(dict.fromkeys(nodes_of(quorum_set), quorum_set)).trust.demands
-    return _closed(level)
+    return _closed_form(level)
 
 
-def _closed(level: Level) -> ClosedForm:
+def _closed_form(level: Level) -> ClosedForm:
     return ClosedForm(_quorum(level), _blocking(level), _splitting(level))
 
 

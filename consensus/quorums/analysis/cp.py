@@ -60,13 +60,15 @@ def fewest(clauses: Sequence[Clause], counted: Sequence[int], deadline: Deadline
         if status == cp_model.INFEASIBLE:
             return Optimum(None, 0, closed=True)
         lower = max(best.lower, ceil(solver.best_objective_bound - 0.5))
-        found = best.model
+        true_variables = best.model
         if status in (cp_model.OPTIMAL, cp_model.FEASIBLE):
-            found = frozenset(each for each in range(1, count + 1) if solver.value(variables[each]))
+            true_variables = frozenset(
+                each for each in range(1, count + 1) if solver.value(variables[each])
+            )
             model.clear_hints()  # type: ignore[no-untyped-call]  # the rest of it is typed
             for each in range(1, count + 1):
-                model.add_hint(variables[each], each in found)
-        best = Optimum(found, lower, status == cp_model.OPTIMAL)
+                model.add_hint(variables[each], each in true_variables)
+        best = Optimum(true_variables, lower, status == cp_model.OPTIMAL)
         if best.closed:
             break
         limit *= 2

@@ -29,11 +29,11 @@ def check(deadline: Deadline) -> None:
 
 def after(steps: int) -> Deadline:
     """A deadline that expires after a number of checks, for attempts that may be abandoned."""
-    asked = 0
+    check_count = 0
 
     def passed() -> bool:
-        nonlocal asked
-        asked += 1
-        return asked > steps
+        nonlocal check_count
+        check_count += 1
+        return check_count > steps
 
     return passed

@@ -59,8 +59,8 @@ def advice(gain: str) -> str:
 
 def missing_solvers() -> tuple[str, ...]:
     """The installation advice for each missing solver."""
-    known = ((sat.MODULE, sat.GAIN), (cp.MODULE, cp.GAIN))
-    return tuple(f"{module}: {advice(gain)}" for module, gain in known if not installed(module))
+    solvers = ((sat.MODULE, sat.GAIN), (cp.MODULE, cp.GAIN))
+    return tuple(f"{module}: {advice(gain)}" for module, gain in solvers if not installed(module))
 
 
 def by_engine(
@@ -80,13 +80,13 @@ def by_engine(
         return by_python(deadline)
     if engine is Engine.AUTO:
         try:
-            return by_python(_impatient(deadline, patience))
-        except _ImpatientError:
+            return by_python(_limit_steps(deadline, patience))
+        except _StepLimitError:
             pass
     return by_solver(deadline)
 
 
-def _impatient(deadline: Deadline, patience: int) -> Deadline:
+def _limit_steps(deadline: Deadline, patience: int) -> Deadline:
     """A deadline that also ends the search after some steps."""
     steps = 0
 
@@ -94,11 +94,11 @@ def _impatient(deadline: Deadline, patience: int) -> Deadline:
         nonlocal steps
         steps += 1
         if steps > patience:
-            raise _ImpatientError
+            raise _StepLimitError
         return deadline()
 
     return passed
 
 
-class _ImpatientError(Exception):
+class _StepLimitError(Exception):
     """The search in Python has taken so long that a solver is tried."""

@@ -110,17 +110,17 @@ def _compile(
     nodes: tuple[NodeId, ...], quorum_sets: Mapping[NodeId, QuorumSet | None]
 ) -> TrustStructure:
     places = {node: 1 << place for place, node in enumerate(nodes)}
-    known: dict[int, Level] = {}  # by identity: hashing a large quorum set is slow
+    compiled: dict[int, Level] = {}  # by identity: hashing a large quorum set is slow
     same: dict[int, int] = {}
     for node, quorum_set in quorum_sets.items():
         if quorum_set is not None:
-            if id(quorum_set) not in known:
-                known[id(quorum_set)] = _level(quorum_set, places, 0)
+            if id(quorum_set) not in compiled:
+                compiled[id(quorum_set)] = _level(quorum_set, places, 0)
             same[id(quorum_set)] = same.get(id(quorum_set), 0) | places[node]
     claims: dict[Level, int] = {}
     for number, owners in same.items():
-        if known[number] != NEVER:
-            claims[known[number]] = claims.get(known[number], 0) | owners
+        if compiled[number] != NEVER:
+            claims[compiled[number]] = claims.get(compiled[number], 0) | owners
     return TrustStructure((1 << len(nodes)) - 1, tuple(claims.items()))
 
 
@@ -169,9 +169,9 @@ def restrict(trust: TrustStructure, members: int) -> TrustStructure:
     claims: dict[Level, int] = {}
     for level, owners in trust.demands:
         if owners & members:
-            kept = _restrict(level, members)
-            if kept != NEVER:
-                claims[kept] = claims.get(kept, 0) | owners & members
+            reduced = _restrict(level, members)
+            if reduced != NEVER:
+                claims[reduced] = claims.get(reduced, 0) | owners & members
     return TrustStructure(trust.members & members, tuple(claims.items()))
 
 
@@ -189,9 +189,9 @@ def delete(trust: TrustStructure, helpers: int, gone: int) -> TrustStructure:
     members = trust.members & ~gone
     for level, owners in trust.demands:
         if owners & members:
-            kept = _delete(level, helpers, members)
-            if kept != NEVER:
-                claims[kept] = claims.get(kept, 0) | owners & members
+            reduced = _delete(level, helpers, members)
+            if reduced != NEVER:
+                claims[reduced] = claims.get(reduced, 0) | owners & members
     return TrustStructure(members, tuple(claims.items()))
 
 

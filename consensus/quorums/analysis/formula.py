@@ -27,7 +27,7 @@ class Clauses:
     """A formula under construction."""
 
     def __init__(self) -> None:
-        self.found: list[Clause] = []
+        self.items: list[Clause] = []
         self.count = 0
 
     def variable(self) -> int:
@@ -38,12 +38,12 @@ class Clauses:
     def unary(self, size: int) -> Unary:
         """A new number from 0 to ``size``."""
         number = tuple(self.variable() for _ in range(size))
-        self.found.extend([-more, less] for less, more in pairwise(number))
+        self.items.extend([-more, less] for less, more in pairwise(number))
         return number
 
     def add(self, *clauses: Clause) -> None:
         """Add clauses."""
-        self.found.extend(clauses)
+        self.items.extend(clauses)
 
     def at_least(self, threshold: int, literals: list[int]) -> int:
         """A variable that is true only if enough of the literals are (sequential counter)."""
@@ -51,9 +51,9 @@ class Clauses:
             return literals[0]
         wanted = self.variable()
         if threshold == len(literals):
-            self.found.extend([-wanted, each] for each in literals)
+            self.items.extend([-wanted, each] for each in literals)
         elif threshold == 1:
-            self.found.append([-wanted, *literals])
+            self.items.append([-wanted, *literals])
         else:
             self._count_down(wanted, threshold, literals)
         return wanted
@@ -66,9 +66,9 @@ class Clauses:
             below: dict[int, int] = {}
             for count, here in row.items():
                 without = self._cell(below, count, place)
-                self.found.append([-here, literal, *without])
+                self.items.append([-here, literal, *without])
                 if count > 1:
-                    self.found.append([-here, *without, *self._cell(below, count - 1, place)])
+                    self.items.append([-here, *without, *self._cell(below, count - 1, place)])
             row = below
 
     def _cell(self, row: dict[int, int], count: int, place: int) -> list[int]:
@@ -86,11 +86,11 @@ class Clauses:
             above = [self.variable() for _ in range(min(len(row) + 1, count_max + 1))]
             for place, here in enumerate(above):
                 if place < len(row):
-                    self.found.append([-row[place], here])
+                    self.items.append([-row[place], here])
                 if place == 0:
-                    self.found.append([-literal, here])
+                    self.items.append([-literal, here])
                 elif place - 1 < len(row):
-                    self.found.append([-literal, -row[place - 1], here])
+                    self.items.append([-literal, -row[place - 1], here])
             row = above
         return row
 
@@ -169,12 +169,12 @@ def _quorum(
     liars: tuple[Unary, ...],
 ) -> None:
     """The quorum is not empty, and contains a slice of each of its members."""
-    known: dict[Level, list[int]] = {}
+    conditions_by_level: dict[Level, list[int]] = {}
     somebody: Clause = []
     for part, convinced, lying in zip(parts, side, liars, strict=True):
         slices = next(
             (
-                _level(clauses, level, parts, side, known)
+                _level(clauses, level, parts, side, conditions_by_level)
                 for level, owners in trust.demands
                 if owners & part
             ),
@@ -197,10 +197,10 @@ def _level(
     level: Level,
     parts: tuple[int, ...],
     side: tuple[Unary, ...],
-    known: dict[Level, list[int]],
+    conditions_by_level: dict[Level, list[int]],
 ) -> list[int]:
     """The conditions of a satisfied level; none if it is always satisfied."""
-    if level not in known:
+    if level not in conditions_by_level:
         entries = [
             variable
             for layer in level.layers
@@ -208,8 +208,8 @@ def _level(
             if part & layer
             for variable in convinced
         ]
-        inner = (_level(clauses, each, parts, side, known) for each in level.inner)
+        inner = (_level(clauses, each, parts, side, conditions_by_level) for each in level.inner)
         entries.extend(variable for each in inner for variable in each)
         always = level.threshold <= 0
-        known[level] = [] if always else [clauses.at_least(level.threshold, entries)]
-    return known[level]
+        conditions_by_level[level] = [] if always else [clauses.at_least(level.threshold, entries)]
+    return conditions_by_level[level]

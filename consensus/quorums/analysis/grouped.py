@@ -38,10 +38,10 @@ def merged(fbas: Fbas, groups: Mapping[NodeId, str], deadline: Deadline = never)
         groups: The group of each node.
         deadline: On expiry, the families are incomplete.
     """
-    kept = core(fbas)
-    trust = kept.trust
+    core_fbas = core(fbas)
+    trust = core_fbas.trust
     masks: dict[str, int] = {}
-    for place, node in enumerate(kept.nodes):
+    for place, node in enumerate(core_fbas.nodes):
         if trust.members >> place & 1:
             masks[groups[node]] = masks.get(groups[node], 0) | 1 << place
     search = _Search(trust, masks, deadline)
@@ -64,14 +64,14 @@ class _Search:
 
     def family(self, holds: Callable[[int], bool]) -> Family:
         """The minimal sets."""
-        found: list[Orbit] = []
+        orbits: list[Orbit] = []
         complete = True
         try:
-            found.extend(self._orbit(counts) for counts in self._minimal(holds))
+            orbits.extend(self._orbit(counts) for counts in self._minimal(holds))
         except UndecidedError:
             complete = False
-        found.sort(key=lambda orbit: (orbit.size, [choice.nodes for choice in orbit.choices]))
-        return Family(tuple(found), complete)
+        orbits.sort(key=lambda orbit: (orbit.size, [choice.nodes for choice in orbit.choices]))
+        return Family(tuple(orbits), complete)
 
     def _minimal(self, holds: Callable[[int], bool]) -> Iterator[tuple[int, ...]]:
         """Decide class after class how many groups of it are taken."""

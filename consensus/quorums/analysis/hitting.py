@@ -27,9 +27,9 @@ def minimum_blocking_by_sat(fbas: Fbas, some: int, deadline: Deadline) -> Minimu
     clauses = Clauses()
     taken = [clauses.unary(part.bit_count()) for part in classes.parts]
     above = clauses.at_most([each for number in taken for each in number], some.bit_count())
-    asked = [0] * len(taken)
+    demand_counts = [0] * len(taken)
     lower = 0
-    with Sat(clauses.found) as solver:
+    with Sat(clauses.items) as solver:
         try:
             while lower < some.bit_count():
                 model = solver.model([-above[lower]], deadline)
@@ -47,9 +47,11 @@ def minimum_blocking_by_sat(fbas: Fbas, some: int, deadline: Deadline) -> Minimu
                         [[n[least - 1] for n, least in zip(taken, demand, strict=True) if least]]
                     )
                     _, _, place = min(
-                        (least, asked[place], place) for place, least in enumerate(demand) if least
+                        (least, demand_counts[place], place)
+                        for place, least in enumerate(demand)
+                        if least
                     )
-                    asked[place] += 1
+                    demand_counts[place] += 1
                     hit |= prefix(classes.parts[place], demand[place])
                 some = min(some, hit, key=int.bit_count)
         except UndecidedError:

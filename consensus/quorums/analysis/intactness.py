@@ -23,7 +23,7 @@ def intact(fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never) -> 
         UndecidedError: The deadline expired.
     """
     well = 0
-    for each in _sound(fbas.trust, fbas.mask(faulty), deadline):
+    for each in _safe_quorums(fbas.trust, fbas.mask(faulty), deadline):
         well |= each
     return fbas.names(well)
 
@@ -89,10 +89,10 @@ def intertwined(
     if mine == other:
         return True
     trust = delete(fbas.trust, liars, liars)
-    return _apart(trust, mine, other, deadline) is None
+    return _find_disjoint_quorums(trust, mine, other, deadline) is None
 
 
-def _sound(trust: TrustStructure, faulty: int, deadline: Deadline) -> Iterator[int]:
+def _safe_quorums(trust: TrustStructure, faulty: int, deadline: Deadline) -> Iterator[int]:
     """The greatest quorums of well-behaved nodes that stay safe if all others are Byzantine.
 
     If such a pool has two disjoint quorums when all other nodes are Byzantine, no sound quorum
@@ -114,7 +114,7 @@ def _sound(trust: TrustStructure, faulty: int, deadline: Deadline) -> Iterator[i
             pools.extend(closure(trust, pool & ~each) for each in pair)
 
 
-def _apart(
+def _find_disjoint_quorums(
     trust: TrustStructure, mine: int, other: int, deadline: Deadline
 ) -> tuple[int, int] | None:
     """Two disjoint quorums, one with each of two nodes, or None."""

@@ -70,7 +70,7 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
     """
     classes = Classes.of(trust)
     plain = plain_demands(trust)
-    size_max = sum(map(_both, classes.parts, classes.takes)) // 2
+    size_max = sum(map(_joint_count_max, classes.parts, classes.takes)) // 2
     stack = [(0, trust.members, 0)]
     while stack:
         check(deadline)
@@ -92,7 +92,7 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
     return None
 
 
-def _both(part: int, takes: tuple[int, ...]) -> int:
+def _joint_count_max(part: int, takes: tuple[int, ...]) -> int:
     """The most nodes of a class that two disjoint minimal quorums can have together."""
     counts = [take.bit_count() for take in takes]
     return max(a + b for a in counts for b in counts if a + b <= part.bit_count())
@@ -105,7 +105,7 @@ def disjoint_by_sat(trust: TrustStructure, deadline: Deadline) -> Pair | None:
         UndecidedError: The deadline expired.
     """
     split = split_formula(trust, lies=False)
-    with Sat(split.clauses.found) as solver:
+    with Sat(split.clauses.items) as solver:
         model = solver.model((), deadline)
     if model is None:
         return None

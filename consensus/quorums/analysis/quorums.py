@@ -50,9 +50,9 @@ def minimal_quorums(fbas: Fbas, deadline: Deadline = never) -> Family:
     for component in quorum_components(fbas.trust):
         trust = restrict(fbas.trust, component)
         classes = Classes.of(trust)
-        found = collected(fbas, classes.parts, minimal_quorum_masks(trust, classes, deadline))
-        orbits.extend(found.orbits)
-        complete = complete and found.complete
+        family = collected(fbas, classes.parts, minimal_quorum_masks(trust, classes, deadline))
+        orbits.extend(family.orbits)
+        complete = complete and family.complete
     return Family(tuple(sorted(orbits, key=lambda orbit: orbit.size)), complete)
 
 
@@ -180,7 +180,7 @@ def next_class(
         return None
     for level, owners in trust.demands:
         if owners & chosen and not satisfied(level, chosen):
-            wanted = _wanted(level, chosen, undecided)
+            wanted = _useful_nodes(level, chosen, undecided)
             if wanted:
                 return _class_of(classes, wanted)
     if chosen:
@@ -192,14 +192,14 @@ def next_class(
     )
 
 
-def _wanted(level: Level, chosen: int, undecided: int) -> int:
+def _useful_nodes(level: Level, chosen: int, undecided: int) -> int:
     """Undecided nodes that bring an unsatisfied level nearer to its threshold."""
     own = (level.layers[0] if level.layers else 0) & undecided
     if own:
         return own
     for each in level.inner:
         if not satisfied(each, chosen) and satisfied(each, chosen | undecided):
-            wanted = _wanted(each, chosen, undecided)
+            wanted = _useful_nodes(each, chosen, undecided)
             if wanted:
                 return wanted
     return 0

@@ -118,19 +118,19 @@ def contains_splitting(trust: TrustStructure, liars: int, deadline: Deadline = n
     return any(
         splits(trust, liars & ~left, deadline)
         for first, second in pairs
-        if (left := _two(first & liars, second & liars, first == second))
+        if (left := _pick_pair(first & liars, second & liars, first == second))
     )
 
 
 def _representatives(trust: TrustStructure, mask: int, count: int) -> int:
     """Up to ``count`` nodes of each class."""
-    kept = 0
+    representatives = 0
     for part in classes_of(trust):
-        kept |= prefix(part & mask, min(count, (part & mask).bit_count()))
-    return kept
+        representatives |= prefix(part & mask, min(count, (part & mask).bit_count()))
+    return representatives
 
 
-def _two(first: int, second: int, same: bool) -> int:
+def _pick_pair(first: int, second: int, same: bool) -> int:
     """One node of each of two classes, or two of the same; 0 if there are too few."""
     if same:
         return prefix(first, 2) if first.bit_count() > 1 else 0
@@ -182,7 +182,7 @@ def any_splitting(trust: TrustStructure, classes: Classes) -> int | None:
     try:
         for first, second in combinations_with_replacement(classes_of(trust), 2):
             check(until)
-            left = _two(first, second, first == second)
+            left = _pick_pair(first, second, first == second)
             if left and splits(trust, trust.members & ~left, until):
                 liars = trust.members & ~left
                 break
@@ -216,10 +216,10 @@ def _candidates(trust: TrustStructure) -> Classes:
         reverse=True,
     )
     thresholds = thresholds_of(trust, tuple(parts))
-    return Classes(tuple(parts), tuple(map(_takes, parts, thresholds)))
+    return Classes(tuple(parts), tuple(map(_possible_counts, parts, thresholds)))
 
 
-def _takes(part: int, thresholds: frozenset[int] | None) -> tuple[int, ...]:
+def _possible_counts(part: int, thresholds: frozenset[int] | None) -> tuple[int, ...]:
     """The counts of a class that a minimal splitting set can take.
 
     If a class is alone in every level that names it, both quorums need some threshold of it. If

@@ -28,11 +28,11 @@ def splitting_by_sat(trust: TrustStructure, deadline: Deadline) -> Iterator[int]
         UndecidedError: The deadline expired.
     """
     split = split_formula(trust, lies=True)
-    with Sat(split.clauses.found) as solver:
+    with Sat(split.clauses.items) as solver:
         model = solver.model((), deadline)
         while model is not None:
             counts = _shrink(solver, split, _counts(split, model), deadline)
-            yield _taken(split, counts)
+            yield _mask_from_counts(split, counts)
             # No other set with at least these counts of each class is minimal.
             solver.add(
                 [[-number[n - 1] for number, n in zip(split.liars, counts, strict=True) if n]]
@@ -44,24 +44,24 @@ def minimum_splitting_by_sat(fbas: Fbas, deadline: Deadline) -> Minimum:
     """A splitting set with the fewest nodes, or bounds on how many it needs."""
     split = split_formula(fbas.trust, lies=True)
     clauses, liars = split.clauses, [each for number in split.liars for each in number]
-    with Sat(clauses.found) as solver:
+    with Sat(clauses.items) as solver:
         some: int | None = None
         size = 0
         try:
             model = solver.model((), deadline)
             if model is None:
                 return NONE
-            some = _taken(split, _counts(split, model))
-            some = _taken(split, _shrink(solver, split, _counts(split, model), deadline))
-            known = len(clauses.found)
+            some = _mask_from_counts(split, _counts(split, model))
+            some = _mask_from_counts(split, _shrink(solver, split, _counts(split, model), deadline))
+            clause_count = len(clauses.items)
             above = clauses.at_most(liars, some.bit_count())
-            solver.add(clauses.found[known:])
+            solver.add(clauses.items[clause_count:])
             while size < some.bit_count():
                 if size == _LIARS_MANY and installed(cp.MODULE):
-                    some = _improved(split, liars, some, deadline)
+                    some = _improve(split, liars, some, deadline)
                 model = solver.model([-above[size]], deadline)
                 if model is not None:
-                    some = _taken(split, _counts(split, model))
+                    some = _mask_from_counts(split, _counts(split, model))
                     break
                 size += 1
         except UndecidedError:
@@ -73,13 +73,13 @@ def minimum_splitting_by_cp(fbas: Fbas, deadline: Deadline) -> Minimum:
     """The same without a SAT solver."""
     split = split_formula(fbas.trust, lies=True)
     liars = [each for number in split.liars for each in number]
-    best = cp.fewest(split.clauses.found, liars, deadline)
+    best = cp.fewest(split.clauses.items, liars, deadline)
     if best.model is None:
         return NONE if best.closed else Minimum(None, best.lower)
-    return Minimum(fbas.names(_taken(split, _counts(split, best.model))), best.lower)
+    return Minimum(fbas.names(_mask_from_counts(split, _counts(split, best.model))), best.lower)
 
 
-def _improved(split: Split, liars: list[int], some: int, deadline: Deadline) -> int:
+def _improve(split: Split, liars: list[int], some: int, deadline: Deadline) -> int:
     """A smaller splitting set, if CP-SAT finds one in its first slice of time."""
     slices = 0
 
@@ -88,10 +88,10 @@ def _improved(split: Split, liars: list[int], some: int, deadline: Deadline) -> 
         slices += 1
         return slices > 1 or deadline()
 
-    best = cp.fewest(split.clauses.found, liars, once)
+    best = cp.fewest(split.clauses.items, liars, once)
     if best.model is None:
         return some
-    return min(some, _taken(split, _counts(split, best.model)), key=int.bit_count)
+    return min(some, _mask_from_counts(split, _counts(split, best.model)), key=int.bit_count)
 
 
 def _shrink(solver: Sat, split: Split, counts: list[int], deadline: Deadline) -> list[int]:
@@ -119,7 +119,7 @@ def _counts(split: Split, model: frozenset[int]) -> list[int]:
     return [value(number, model) for number in split.liars]
 
 
-def _taken(split: Split, counts: list[int]) -> int:
+def _mask_from_counts(split: Split, counts: list[int]) -> int:
     mask = 0
     for part, count in zip(split.parts, counts, strict=True):
         mask |= prefix(part, count)

@@ -47,16 +47,16 @@ class Orbit:
         return prod(comb(len(choice.nodes), choice.count) for choice in self.choices)
 
     def __iter__(self) -> Iterator[frozenset[NodeId]]:
-        return map(frozenset, _chosen(self.choices))
+        return map(frozenset, _iterate_choices(self.choices))
 
 
-def _chosen(choices: tuple[Choice, ...]) -> Iterator[tuple[NodeId, ...]]:
+def _iterate_choices(choices: tuple[Choice, ...]) -> Iterator[tuple[NodeId, ...]]:
     """Yield every way to choose lazily; ``product`` would build them all first."""
     if not choices:
         yield ()
         return
     for first in combinations(choices[0].nodes, choices[0].count):
-        for rest in _chosen(choices[1:]):
+        for rest in _iterate_choices(choices[1:]):
             yield first + rest
 
 
@@ -112,8 +112,8 @@ def classes_of(trust: TrustStructure) -> tuple[int, ...]:
         for place in bits(mask & trust.members):
             marks[place].append(number)
     classes: dict[tuple[int, ...], int] = {}
-    for place, found in marks.items():
-        classes[tuple(found)] = classes.get(tuple(found), 0) | 1 << place
+    for place, signature in marks.items():
+        classes[tuple(signature)] = classes.get(tuple(signature), 0) | 1 << place
     return tuple(sorted(classes.values(), key=lambda part: part & -part))
 
 
@@ -156,13 +156,13 @@ def orbit_of(fbas: Fbas, classes: tuple[int, ...], mask: int) -> Orbit:
 
 def collected(fbas: Fbas, classes: tuple[int, ...], masks: Iterator[int]) -> Family:
     """The family of sets that a search finds, smallest first; incomplete after the deadline."""
-    found: list[int] = []
+    collected_masks: list[int] = []
     complete = True
     try:
-        found.extend(masks)
+        collected_masks.extend(masks)
     except UndecidedError:
         complete = False
-    ordered = sorted(found, key=lambda mask: (mask.bit_count(), tuple(bits(mask))))
+    ordered = sorted(collected_masks, key=lambda mask: (mask.bit_count(), tuple(bits(mask))))
     return Family(tuple(orbit_of(fbas, classes, mask) for mask in ordered), complete)
 
 
@@ -192,5 +192,5 @@ def thresholds_of(trust: TrustStructure, parts: tuple[int, ...]) -> Iterator[fro
                 mixed |= level.layers[0]
             else:
                 alone[level.layers[0]].add(level.threshold)
-    for part, found in alone.items():
-        yield None if part & mixed else frozenset(found)
+    for part, thresholds in alone.items():
+        yield None if part & mixed else frozenset(thresholds)

@@ -90,7 +90,7 @@ class LiboqsKem:
 
 
 class Liboqs:
-    """The provider ``liboqs``."""
+    """Signatures by the Open Quantum Safe library."""
 
     name: Final = "liboqs"
 
@@ -231,12 +231,14 @@ def _is_installed(folder: Path) -> bool:
     folders = (folder / "bin",) if system == "Windows" else (folder / "lib", folder / "lib64")
     names = {"Darwin": ("liboqs.dylib",), "Windows": ("oqs.dll", "liboqs.dll")}
     files = [where / name for where in folders for name in names.get(system, ("liboqs.so",))]
-    return any(_loads(str(file.absolute())) for file in files if file.exists()) or any(
-        _loads(found) for name in ("oqs", "liboqs") if (found := ctypes.util.find_library(name))
+    return any(_can_load(str(file.absolute())) for file in files if file.exists()) or any(
+        _can_load(library)
+        for name in ("oqs", "liboqs")
+        if (library := ctypes.util.find_library(name))
     )
 
 
-def _loads(library: str) -> bool:
+def _can_load(library: str) -> bool:
     try:
         ctypes.CDLL(library)
     except OSError:

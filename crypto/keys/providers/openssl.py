@@ -41,13 +41,13 @@ _PUBLIC: Final[dict[Algorithm, Callable[[bytes], _PublicKey]]] = {
 
 
 class OpenSSL:
-    """The provider ``openssl``."""
+    """Signatures by OpenSSL, through the package ``cryptography``."""
 
     name: Final = "openssl"
 
     def __init__(self) -> None:
         self.version = f"{backend.openssl_version_text()}, cryptography {cryptography.__version__}"
-        self.algorithms = frozenset(algorithm for algorithm in _PRIVATE if _works(algorithm))
+        self.algorithms = frozenset(algorithm for algorithm in _PRIVATE if _is_supported(algorithm))
         if not self.algorithms:
             raise ProviderError(
                 f"{self.version} has no ML-DSA: install a wheel of cryptography from PyPI, "
@@ -76,7 +76,7 @@ class OpenSSL:
         return verify
 
 
-def _works(algorithm: Algorithm) -> bool:
+def _is_supported(algorithm: Algorithm) -> bool:
     """Return whether this build of OpenSSL has an algorithm."""
     try:
         _PRIVATE[algorithm](bytes(SEED_SIZE))

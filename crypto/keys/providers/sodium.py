@@ -20,7 +20,7 @@ from .interface import Sign, Verify
 
 
 class Sodium:
-    """The provider ``sodium``."""
+    """Signatures by libsodium."""
 
     name: Final = "sodium"
     algorithms: Final = frozenset({Algorithm.ED25519})

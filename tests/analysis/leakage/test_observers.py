@@ -75,7 +75,7 @@ def keys_of(tap: Wiretap, own: set[NodeId]) -> set[bytes]:
                 keys |= {session.upward, session.downward}
                 fresh = Receiver(session, NodeId(frame.sender))
                 opener = receivers.setdefault((frame.sender, receiver), fresh)
-                keys.add(opener.open("message", record))
+                keys.add(opener.decrypt("message", record))
     return keys
 
 
@@ -112,7 +112,7 @@ def test_masks_hide_updates_from_all_but_all_others_together_and_sessions_hide_t
     (one, other, _), record = frame.receivers, frame.records[0]
     keys = tap.session_of(frame.sender, other)
     with pytest.raises(ChannelError, match="fails to decrypt"):
-        Receiver(keys, NodeId(frame.sender)).open("message", record)
+        Receiver(keys, NodeId(frame.sender)).decrypt("message", record)
     assert one != other
 
 
@@ -128,7 +128,7 @@ def test_what_others_tell_each_other_opens_with_no_key_that_two_hospitals_have(
     for frame, key in product(between, keys_of(tap, {one, other})):
         receiver = Receiver(SessionKeys(link, key, key), NodeId(frame.sender))
         with pytest.raises(ChannelError, match="fails to decrypt"):
-            receiver.open("message", frame.records[0])
+            receiver.decrypt("message", frame.records[0])
         with pytest.raises(InvalidTag):
             ChaCha20Poly1305(key).decrypt(bytes(12), frame.body, b"message")
 
