@@ -779,7 +779,7 @@ _PUBLISHED = (
         "H5: parameters that are no secret",
         "crypto/homomorphic/bfv.py",
         "seal_context = seal.SEALContext(seal_parameters, True, seal.SEC_LEVEL_TYPE.TC128)",
-        "given.set_coeff_modulus(seal.CoeffModulus.Create(DEGREE, [54, 54, 54, 54, 55]))\n"
+        "seal_parameters.set_coeff_modulus(seal.CoeffModulus.Create(DEGREE, [54, 54, 54, 54, 55]))\n"
         "    seal_context = seal.SEALContext(seal_parameters, True, seal.SEC_LEVEL_TYPE.NONE)",
         _FLAWS + "h5_parameters_below_128_bits_are_refused",
     ),
