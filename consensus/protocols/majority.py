@@ -8,6 +8,13 @@ There are no ballots. If the votes of correct nodes split, the slot stays undeci
 safe against f equivocators only while 2T - n > f, which a simple majority of an odd n violates at
 f = 1.
 
+A node that signs votes for two values is accused, and both votes count. Safety rests on two quorums
+sharing a correct node, which votes once. Counting only the first vote would add nothing to that,
+since the equivocator chooses which vote each node receives first. It would cost liveness: a node
+that received the other vote first could not follow a quorum that has decided. It would also
+disagree with the ledger, whose certificates accept any quorum of signed votes for one value: an
+auditor cannot know in which order they arrived.
+
 Source: Macq 2021, figure 1; thresholds from Mazières 2015, section 4.
 """
 
@@ -115,7 +122,7 @@ class MajorityNode:
         accusation = Accuse(sender, first, vote)
         if len(slot.voters) >= VALUES_MAX and not alike:
             return (accusation,)
-        # Every signed vote counts: else a node that votes twice could keep some from deciding.
+        # The second vote counts too, as it does in a certificate: see the module docstring.
         return (accusation, *self._count(slot, sender, vote))
 
     def _count(self, slot: _Slot, voter: NodeId, vote: Vote) -> tuple[Output, ...]:

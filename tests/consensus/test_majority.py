@@ -21,8 +21,13 @@ from tclearn.consensus.messages import (
     Reject,
     TimerExpired,
 )
-from tclearn.consensus.proofs.certificate import check_blocking, check_quorum, check_voters
-from tclearn.consensus.protocols.majority import MajorityNode
+from tclearn.consensus.proofs.certificate import (
+    check_blocking,
+    check_decision,
+    check_quorum,
+    check_voters,
+)
+from tclearn.consensus.protocols.majority import VALUES_MAX, MajorityNode
 from tclearn.consensus.quorums.bitsets import Trust
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, majority_of, two_thirds_of
 from tclearn.consensus.statements import Statement, Verdict, Vote
@@ -85,11 +90,35 @@ def test_votes_for_two_values_do_not_add_up() -> None:
     assert drive(machine, MAY_ACCEPT, *votes)[2:] == []
 
 
-def test_two_faces_are_accused_and_the_first_one_counts() -> None:
+@pytest.mark.parametrize("value", [ACCEPTED, REJECTED], ids=["first", "second"])
+def test_an_equivocator_is_accused_and_either_vote_counts_as_in_a_certificate(value) -> None:
     machine = node()
-    drive(machine, says(E, Vote(1, ACCEPTED)))
-    second = drive(machine, says(E, Vote(1, REJECTED)))
-    assert second == [Accuse(E, Vote(1, ACCEPTED), Vote(1, REJECTED))]
+    first, second, vote = Vote(1, ACCEPTED), Vote(1, REJECTED), Vote(1, value)
+    assert drive(machine, says(E, first), says(E, second)) == [Accuse(E, first, second)]
+    assert drive(machine, says(A, vote), says(C, vote)) == []
+    assert drive(machine, says(D, vote)) == [Externalize(1, value)]
+    sets = dict.fromkeys(NODES, two_thirds_of(NODES))
+    assert check_decision(dict.fromkeys((A, C, D, E), vote), B, sets) == {A, C, D, E}
+
+
+def test_a_second_vote_that_completes_a_quorum_decides_unless_the_slot_is_decided() -> None:
+    machine = node()
+    first, second = Vote(1, ACCEPTED), Vote(1, REJECTED)
+    drive(machine, says(E, first), *(says(other, second) for other in (A, C, D)))
+    assert drive(machine, says(E, second)) == [Accuse(E, first, second), Externalize(1, REJECTED)]
+    late = drive(machine, *(says(other, first) for other in (A, C, D)))
+    assert late == [Accuse(other, second, first) for other in (A, C, D)]
+
+
+def test_a_flood_of_values_is_bounded_and_does_not_block_a_decision() -> None:
+    machine = node()
+    flood = [Vote(1, Digest(number.to_bytes(32))) for number in range(VALUES_MAX + 10)]
+    drive(machine, *(says(E, vote) for vote in flood))
+    _, _, voters_by_value, _ = machine.snapshot()
+    assert len(voters_by_value) == VALUES_MAX
+    vote = Vote(1, ACCEPTED)
+    outputs = drive(machine, *(says(other, vote) for other in (A, C, D, E)))
+    assert outputs == [Accuse(E, flood[0], vote), Externalize(1, ACCEPTED)]
 
 
 def test_a_repeated_statement_is_no_contradiction() -> None:
@@ -142,7 +171,7 @@ def votes_of(
 
     A liar tells each honest node something else: any vote, at random.
     """
-    dice = random.Random(seed)
+    rng = random.Random(seed)
     trust = Trust(sets)
     house = Parliament(lambda name: MajorityNode(name, trust), sets, seed=seed)
     for liar in sorted(set(sets) - set(may)):
@@ -152,8 +181,8 @@ def votes_of(
         for at_us, value in enumerate(values):
             house.tell(name, Justified(1, value), at_us)
         for liar in sorted(set(sets) - set(may)):
-            told = Vote(1, dice.choice(OUTCOMES))
-            house.forge(liar, told, Seat(name), dice.randrange(200_000))
+            told = Vote(1, rng.choice(OUTCOMES))
+            house.forge(liar, told, Seat(name), rng.randrange(200_000))
     house.run(1_000_000)
     return house
 
