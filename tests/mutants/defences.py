@@ -730,7 +730,7 @@ _PUBLISHED = (
         "K2: a changed encapsulation says something of the key",
         "crypto/channel/suites.py",
         "to this key about {info[:1]}",
-        "to this key about {sealed[:40]!r}",
+        "to this key about {ciphertext[:40]!r}",
         _FLAWS + "k2_a_changed_encapsulation_says_nothing_of_the_key",
     ),
     Defence(
@@ -744,7 +744,7 @@ _PUBLISHED = (
         "K4: a changed message is taken for one",
         "crypto/channel/suites.py",
         "except (InvalidTag, ValueError):\n        raise",
-        "except (InvalidTag, ValueError):\n        return sealed\n        raise",
+        "except (InvalidTag, ValueError):\n        return ciphertext\n        raise",
         _FLAWS + "k3_k4_k5_seeds_tags_and_secrets_count",
     ),
     Defence(
@@ -779,7 +779,8 @@ _PUBLISHED = (
         "H5: parameters that are no secret",
         "crypto/homomorphic/bfv.py",
         "seal_context = seal.SEALContext(seal_parameters, True, seal.SEC_LEVEL_TYPE.TC128)",
-        "seal_parameters.set_coeff_modulus(seal.CoeffModulus.Create(DEGREE, [54, 54, 54, 54, 55]))\n"
+        "seal_parameters.set_coeff_modulus("
+        "seal.CoeffModulus.Create(DEGREE, [54, 54, 54, 54, 55]))\n"
         "    seal_context = seal.SEALContext(seal_parameters, True, seal.SEC_LEVEL_TYPE.NONE)",
         _FLAWS + "h5_parameters_below_128_bits_are_refused",
     ),
