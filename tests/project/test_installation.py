@@ -2,9 +2,9 @@
 
 import json
 import os
+import shutil
 import subprocess
 import sys
-import tarfile
 import venv
 import zipfile
 from pathlib import Path
@@ -12,11 +12,18 @@ from pathlib import Path
 import hatchling
 import pytest
 
-from tclearn.config.provenance import PACKAGES
 from tests.support.places import ROOT
 from tests.support.program import environment
 
 LIBRARIES = Path(hatchling.__file__).parents[1]
+
+PLACES = {
+    "src/tclearn": "tclearn",
+    "scenarios": "tclearn/library",
+    **{name: f"tclearn/{name}" for name in ("consensus", "crypto", "fl", "ledger", "examples")},
+}
+"""Folders of the repository, and their places in a wheel."""
+BYTECODE = shutil.ignore_patterns("__pycache__")
 
 RELEASED = {
     "crypto.norm_proof": ["Context", "commit", "parameters", "prove", "verify"],
@@ -82,7 +89,7 @@ def installed(wheel: Path, folder: Path) -> Path:
     (packages,) = folder.glob("lib/python*/site-packages")
     (packages / "libraries.pth").write_text(str(LIBRARIES))
     with zipfile.ZipFile(wheel) as archive:
-        archive.extractall(packages)  # noqa: S202 (built here)
+        archive.extractall(packages)
     return folder / "bin" / "python"
 
 
@@ -128,27 +135,53 @@ def test_the_wheel_has_one_name_and_all_files(built: dict[str, Path]) -> None:
     (info,) = (top for top in tops if top.endswith(".dist-info"))
     assert tops == {"tclearn", "tclearn_old_names.pth", info}
     expected = {
-        f"tclearn/{path.relative_to(ROOT).as_posix()}"
-        for package in (*PACKAGES, "examples")
-        for pattern in ("*.py", "*.yaml", "*.json", "*.js", "*.css")
-        for path in (ROOT / package).rglob(pattern)
+        f"{place}/{path.relative_to(ROOT / folder).as_posix()}"
+        for folder, place in PLACES.items()
+        for pattern in ("*.py", "*.pyi", "*.yaml", "*.json", "*.js", "*.css")
+        for path in (ROOT / folder).rglob(pattern)
     }
-    assert {*expected, "tclearn/py.typed", "tclearn/protocols.py"} <= set(names)
+    assert {*expected, "tclearn/py.typed", "tclearn/library/quickstart.yaml"} <= set(names)
 
 
-def test_the_source_archive_keeps_the_links(built: dict[str, Path]) -> None:
-    with tarfile.open(built["archive"]) as archive:
-        links = {each.name.partition("/")[2]: each.linkname for each in archive if each.issym()}
-    assert links == {
-        **{f"tclearn/{name}": f"../{name}" for name in PACKAGES},
-        "install/path/tclearn": "../../tclearn",
-    }
+def test_a_download_without_links_gives_the_same_wheel(built, tmp_path) -> None:
+    """Some tools unpack the links of a ZIP as small text files."""
+    source = tmp_path / "source"
+    for folder in PLACES:
+        shutil.copytree(ROOT / folder, source / folder, symlinks=True, ignore=BYTECODE)
+    for name in "pyproject.toml", "README.md", "LICENSE":
+        shutil.copy(ROOT / name, source)
+    links = [each for each in (source / "src" / "tclearn").iterdir() if each.is_symlink()]
+    assert len(links) == 5
+    for link in links:
+        target = str(link.readlink())
+        link.unlink()
+        link.write_text(target)
+    build = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", tmp_path]
+    subprocess.run(build, cwd=source, check=True, capture_output=True)
+    assert (tmp_path / built["wheel"].name).read_bytes() == built["wheel"].read_bytes()
+
+
+def test_the_wheel_runs_and_audits_outside_the_checkout(python: Path, tmp_path: Path) -> None:
+    called(python, "-m", "tclearn", "run", "quickstart", "--set", "rounds=1", cwd=tmp_path)
+    assert "\nVALID" in called(python, "-m", "tclearn", "audit", "runs/quickstart", cwd=tmp_path)
 
 
 def test_an_editable_installation_puts_one_name_on_the_path(built: dict[str, Path]) -> None:
     with zipfile.ZipFile(built["editable"]) as wheel:
-        folder = Path(wheel.read("_tclearn.pth").decode())
+        folder = Path(wheel.read("_tclearn.pth").decode().strip())
     assert [path.name for path in folder.iterdir()] == ["tclearn"]
+
+
+def test_the_printed_command_of_a_trial_runs_by_its_old_names(python: Path, tmp_path) -> None:
+    nodes = list("abcd")
+    trial = json.dumps({"quorum_sets": [{"of": nodes, "threshold": 3, "validators": nodes}]})
+    modules = (
+        "tclearn.simulation.consensus_only",
+        "tclearn.scenarios.agreement",
+        "scenarios.agreement",
+    )
+    (output,) = {called(python, "-m", module, trial, cwd=tmp_path) for module in modules}
+    assert output
 
 
 def test_released_imports_give_the_same_classes_and_one_warning(
@@ -216,8 +249,9 @@ def test_a_module_that_nobody_has_is_missing_as_ever(python: Path, tmp_path: Pat
 @pytest.mark.parametrize("words", [["-m", "tclearn", "list"], ["-c", "import tclearn"]])
 def test_a_checkout_without_links_says_so(tmp_path: Path, words: list[str]) -> None:
     (tmp_path / "tclearn").mkdir()
-    for path in (ROOT / "tclearn").glob("*.py"):
-        (tmp_path / "tclearn" / path.name).write_bytes(path.read_bytes())
+    shutil.copytree(ROOT / "src/tclearn/old_names", tmp_path / "tclearn" / "old_names")
+    for path in (ROOT / "src" / "tclearn").glob("*.py"):
+        shutil.copy(path, tmp_path / "tclearn")
     (tmp_path / "tclearn" / "ledger").write_text("../ledger")
     done = subprocess.run(
         [sys.executable, *words],

@@ -40,10 +40,6 @@ class Finder:
             return None
         new = new_name(name)
         spec = None if new == name else _find_existing(new)
-        if new == "tclearn.scenarios":
-            _warn(name, f"{name} is split into tclearn.config, tclearn.simulation and others")
-        elif spec is not None:
-            _warn(name, f"{name} is now {new}: import it by this name")
         return None if spec is None else _alias(name, spec)
 
 
@@ -71,7 +67,23 @@ class _AliasLoader:
         return None
 
     def exec_module(self, placeholder: ModuleType) -> None:
-        sys.modules[placeholder.__name__] = import_module(self._spec.name)
+        old, new = placeholder.__name__, self._spec.name
+        warn_importer(old, f"{old} is now {new}: import it by this name")
+        sys.modules[old] = import_module(new)
+        package, _, child = old.rpartition(".")
+        if package and callable(getattr(sys.modules[package], child, None)):
+            sys.modules[package].__class__ = _PackageWithFunctions
+
+
+class _PackageWithFunctions(ModuleType):
+    """A package that exports a function under the name of a module, such as `cli.main`.
+
+    The import system would replace the function when it loads the module by a second name.
+    """
+
+    def __setattr__(self, name: str, value: object) -> None:
+        if not (isinstance(value, ModuleType) and callable(getattr(self, name, None))):
+            super().__setattr__(name, value)
 
 
 def install() -> None:
@@ -105,7 +117,7 @@ def _find_existing(module: str) -> ModuleSpec | None:
         return None
 
 
-def _warn(name: str, message: str) -> None:
+def warn_importer(name: str, message: str) -> None:
     """Warn once at the import statement, although parent packages are imported first."""
     frame, asked = sys._getframe(2), name
     while frame.f_back is not None and (

@@ -1,0 +1,78 @@
+"""Every module of 0.2.0 imports by its old path, and editors find the documented names."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import jedi
+import pytest
+
+from tclearn.old_names.table import MOVED, new_name
+from tests.support.places import ROOT
+
+PACKAGE = ROOT / "src" / "tclearn"
+MODULES = Path(__file__).with_name("modules-0.2.0.txt")
+DOCUMENTED = sorted(
+    {
+        line.split()[1]
+        for path in ROOT.glob("tests/releases/*/public.txt")
+        for line in path.read_text("utf-8").splitlines()
+        if line.startswith("import ")
+    }
+)
+
+IMPORT_ALL = """
+import sys, warnings
+from importlib import import_module
+from tclearn.old_names.table import new_name
+
+names = open(sys.argv[1]).read().split()
+modules = {name: import_module(new_name(name)) for name in names if name != "scenarios"}
+before = {name: dict(vars(module)) for name, module in modules.items()}
+for name in names:
+    for old in f"tclearn.{name}", name:
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            module = import_module(old)
+        assert module is sys.modules[new_name(name)], old
+        has_moved = old != module.__name__ or name == "scenarios"
+        expected = [(DeprecationWarning, old)] * has_moved
+        assert [(each.category, str(each.message).split()[0]) for each in caught] == expected, old
+for name, module in modules.items():
+    assert module.__spec__.name == module.__name__, name
+    assert all(vars(module)[key] is value for key, value in before[name].items()), name
+print(len(names))
+"""
+
+
+def test_every_module_of_the_release_imports_with_one_warning_and_replaces_no_name(tmp_path):
+    command = [sys.executable, "-c", IMPORT_ALL, MODULES]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.stdout == "813\n", done.stderr
+
+
+def test_a_moved_module_can_be_imported_from_its_moved_package():
+    with pytest.warns(DeprecationWarning, match="is now tclearn.config"):
+        from tclearn.scenarios.scenario import shipped
+    assert shipped.__name__ == "tclearn.config.library"
+
+
+def test_no_old_name_hides_a_present_module():
+    folders = PACKAGE, *(each for each in PACKAGE.iterdir() if each.is_symlink())
+    files = [path.relative_to(PACKAGE.parent) for each in folders for path in each.rglob("*.py")]
+    names = {".".join(path.with_suffix("").parts).removesuffix(".__init__") for path in files}
+    assert "tclearn.ledger.audit" in names
+    assert [name for name in names if new_name(name) != name] == []
+    assert [old for old in MOVED if new_name(old) not in names] == []
+
+
+@pytest.mark.parametrize("name", [*DOCUMENTED, "tclearn.config.scenario:Scenario"])
+def test_an_editor_finds_the_definition(name, tmp_path):
+    module, _, attribute = name.partition(":")
+    script = jedi.Script(
+        f"from {module} import {attribute}",
+        project=jedi.Project(tmp_path),
+        environment=jedi.InterpreterEnvironment(),
+    )
+    paths = [each.module_path for each in script.goto(follow_imports=True)]
+    assert any(path.suffix == ".py" and path.is_relative_to(ROOT) for path in paths), paths
