@@ -201,21 +201,11 @@ def test_the_make_targets_and_modules_that_a_document_names_exist(document: Path
 
 def test_every_file_that_the_architecture_names_exists() -> None:
     text = (ROOT / "ARCHITECTURE.md").read_text("utf-8")
-    checked = 0
-    for line in text.splitlines():
-        package = re.match(r"\| `(\w+)/` \|", line)
-        for name in re.findall(r"`([\w/]+(?:\.py|/))`", line):
-            near = ROOT / package[1] if package else ROOT
-            shell = ROOT / "scenarios"
-            places = (
-                ROOT,
-                near,
-                shell,
-                *(shell / room for room in ("runtime", "coalition", "studies")),
-            )
-            assert any((place / name).exists() for place in places), name
-            checked += 1
-    assert checked > 50
+    names = re.findall(r"`([\w/]+(?:\.py|/))`", text)
+    package = ROOT / "src" / "tclearn"
+    homes = ROOT, package, package / "simulation", package / "simulation" / "coalition"
+    assert len(names) > 50
+    assert [name for name in names if not any((home / name).exists() for home in homes)] == []
 
 
 # docs/scenarios.md

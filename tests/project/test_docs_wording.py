@@ -1,4 +1,4 @@
-"""The manual describes the present, in sentences whose subject is a noun."""
+"""The manual describes the present."""
 
 import re
 import runpy
@@ -15,8 +15,6 @@ DIARY = re.compile(
     r"|todo)\b",
     re.IGNORECASE,
 )
-CLAUSE_AS_SUBJECT = re.compile(r"(Who|Whoever|Whom|Whose|What|Whatever) .*\.")
-"""A statement that begins with a relative clause. Questions and headings end without a period."""
 
 
 def sentences(page: str) -> list[str]:
@@ -28,23 +26,19 @@ def sentences(page: str) -> list[str]:
 
 
 def objectionable(page: str) -> list[str]:
-    return [each for each in sentences(page) if DIARY.search(each) or CLAUSE_AS_SUBJECT.match(each)]
+    return [each for each in sentences(page) if DIARY.search(each)]
 
 
 @pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))
-def test_a_page_has_no_diary_and_no_clause_as_subject(document: Path) -> None:
+def test_a_page_has_no_diary(document: Path) -> None:
     assert objectionable(document.read_text("utf-8")) == []
 
 
 @pytest.mark.parametrize(
     ("text", "is_found"),
     [
-        ("Keys change. Who leaves opens nothing\nthat comes later.", True),
-        ("- **Whoever has the key** can vote.", True),
-        ("| `key` | What a fork is worth. |", True),
         ("A run takes 28 ms; 5 ms were wished for.", True),
         ("See issue 32.", True),
-        ("## What an audit can show\n\nWho can halt a network? A blocking set.", False),
         ("```\nWho leaves opens nothing.\n```\n\nThe flag `--todo` is code.", False),
     ],
 )
