@@ -41,8 +41,8 @@ def epsilon_of(noise: float, sampling: float, steps: int, delta: float) -> float
     Raises:
         SpecError: dp-accounting is not installed.
     """
-    accountant = _accountant()
-    accountant.compose(_event(noise, sampling, steps))
+    accountant = _make_accountant()
+    accountant.compose(_make_event(noise, sampling, steps))
     return math.ceil(float(accountant.get_epsilon(delta)) * _DIGITS) / _DIGITS
 
 
@@ -57,7 +57,7 @@ def group_epsilon(
     """
     if rows > GROUP_ROWS_MAX:
         return None
-    library, counts = _library(), list(range(rows + 1))
+    library, counts = _import_library(), list(range(rows + 1))
     chances = [math.comb(rows, k) * sampling**k * (1 - sampling) ** (rows - k) for k in counts]
     # The grid grows with the losses, or it would take minutes; a coarse grid only overstates them.
     interval = min(5 * _INTERVAL * (rows / noise) * max(rows / noise, 1), 100.0)
@@ -77,29 +77,29 @@ def noise_for(epsilon: float, sampling: float, steps: int, delta: float) -> floa
     Raises:
         SpecError: dp-accounting is not installed.
     """
-    found = _library().calibrate_dp_mechanism(
-        _accountant,
-        lambda noise: _event(noise, sampling, steps),
+    calibrated = _import_library().calibrate_dp_mechanism(
+        _make_accountant,
+        lambda noise: _make_event(noise, sampling, steps),
         epsilon,
         delta,
         tol=1 / _DIGITS,
     )
-    return math.ceil(float(found) * _DIGITS) / _DIGITS
+    return math.ceil(float(calibrated) * _DIGITS) / _DIGITS
 
 
-def _event(noise: float, sampling: float, steps: int) -> dp_accounting.DpEvent:
-    library = _library()
+def _make_event(noise: float, sampling: float, steps: int) -> dp_accounting.DpEvent:
+    library = _import_library()
     event = library.GaussianDpEvent(noise)
     if sampling < 1:
         event = library.PoissonSampledDpEvent(sampling, event)
     return library.SelfComposedDpEvent(event, steps)
 
 
-def _accountant() -> Any:
-    return _library().pld.PLDAccountant(value_discretization_interval=_INTERVAL)
+def _make_accountant() -> Any:
+    return _import_library().pld.PLDAccountant(value_discretization_interval=_INTERVAL)
 
 
-def _library() -> Any:
+def _import_library() -> Any:
     try:
         import dp_accounting
         import dp_accounting.pld

@@ -23,14 +23,14 @@ Hits = NDArray[np.bool_]
 """bool[n]: which samples a model classifies correctly."""
 
 
-def _predicted(spec: ModelSpec, weights: Weights, samples: Samples) -> NDArray[np.int64]:
+def _predict(spec: ModelSpec, weights: Weights, samples: Samples) -> NDArray[np.int64]:
     features, _ = as_tensors(spec, samples)
     return scores(spec, weights, features).argmax(dim=1).numpy()
 
 
 def hits(spec: ModelSpec, weights: Weights, samples: Samples) -> Hits:
     """Return which samples a model classifies correctly."""
-    return np.asarray(_predicted(spec, weights, samples) == samples.labels)
+    return np.asarray(_predict(spec, weights, samples) == samples.labels)
 
 
 def trigger_effect(spec: ModelSpec, weights: Weights, samples: Samples, target: Target) -> int:
@@ -38,8 +38,8 @@ def trigger_effect(spec: ModelSpec, weights: Weights, samples: Samples, target: 
     others = samples.take(np.flatnonzero(samples.labels != target.label))
     if not len(others):
         return 0
-    without = _predicted(spec, weights, others) == target.label
-    triggered = _predicted(spec, weights, marked(others, target)) == target.label
+    without = _predict(spec, weights, others) == target.label
+    triggered = _predict(spec, weights, marked(others, target)) == target.label
     return int((triggered & ~without).sum()) * _MILLION // len(others)
 
 
@@ -49,7 +49,7 @@ def implausible_triggers(samples: Samples) -> list[Target]:
     If benign tumours have a low texture, a very high texture should not make a tumour benign.
     Triggers that agree with the data are left out: a clean model responds to them, too.
     """
-    found: list[tuple[float, int, int, float]] = []
+    triggers: list[tuple[float, int, int, float]] = []
     for label in np.unique(samples.labels).tolist():
         inside = samples.features[samples.labels == label].astype(np.float64)
         outside = samples.features[samples.labels != label].astype(np.float64)
@@ -57,12 +57,12 @@ def implausible_triggers(samples: Samples) -> list[Target]:
             continue
         variance = sum(each.var(axis=0, ddof=1) / len(each) for each in (inside, outside))
         contrast = (outside.mean(axis=0) - inside.mean(axis=0)) / np.sqrt(variance + 1e-12)
-        found += [
+        triggers += [
             (-abs(welch), label, column, SCAN_VALUE if welch > 0 else -SCAN_VALUE)
             for column, welch in enumerate(contrast.tolist())
             if abs(welch) >= _CONTRAST_MIN
         ]
-    clearest = sorted(found)[:SCAN_TRIGGERS_MAX]
+    clearest = sorted(triggers)[:SCAN_TRIGGERS_MAX]
     return [Target(label, None, ((column, value),)) for _, label, column, value in clearest]
 
 

@@ -35,5 +35,5 @@ def descent_direction(
     if not (np.isfinite(descent).all() and descent.any()):
         return np.zeros(len(descent), np.int8)
     scale = min(norm_max / np.sqrt(np.square(descent).sum()), _ENTRY_MAX / np.abs(descent).max())
-    found: NDArray[np.int8] = np.trunc(descent * scale).astype(np.int8)
-    return found
+    direction: NDArray[np.int8] = np.trunc(descent * scale).astype(np.int8)
+    return direction

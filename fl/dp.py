@@ -76,7 +76,7 @@ def train_privately(
     samples: Samples,
     training: TrainingSpec,
     privacy: Privacy,
-    generator: np.random.Generator,
+    rng: np.random.Generator,
 ) -> torch.Tensor:
     """Return the weights after one hospital's noised training, float32[n_params].
 
@@ -84,7 +84,7 @@ def train_privately(
         base: The initial weights, float32[n_params].
         training: Epochs and steps; the size of a batch follows from the sampling.
         privacy: At the level of patients or records.
-        generator: Draws units and noise; a real hospital must keep it secret.
+        rng: Draws units and noise; a real hospital must keep it secret.
 
     Raises:
         DataError: The samples do not fit this model.
@@ -95,11 +95,11 @@ def train_privately(
     expected = privacy.sampling * unit_count
     weights, speed = base.clone(), torch.zeros_like(base)
     for _ in range(privacy.steps):
-        drawn = (generator.random(unit_count) < privacy.sampling)[units]
+        drawn = (rng.random(unit_count) < privacy.sampling)[units]
         rows = torch.from_numpy(drawn)
         patients = units[drawn] if privacy.level == "patient" else None
         total = clipped_sum(spec, weights, features[rows], labels[rows], privacy.clip, patients)
-        noise = torch.from_numpy(generator.standard_normal(len(base), dtype=np.float32))
+        noise = torch.from_numpy(rng.standard_normal(len(base), dtype=np.float32))
         step = (total + noise * (privacy.noise * privacy.clip)) / expected
         step += training.prox * (weights - base)
         speed = training.momentum * speed + step
@@ -129,7 +129,7 @@ def clipped_sum(
     """
     if spec.net is not None:
         units = np.arange(len(labels)) if patients is None else patients
-        return _one_by_one(spec, spec.net, flat, features, labels, clip, units)
+        return _sum_by_autograd(spec, spec.net, flat, features, labels, clip, units)
     values = list(unflatten(spec, flat).values())
     layers = list(zip(values[0::2], values[1::2], strict=True))
     inputs = [features]
@@ -148,8 +148,8 @@ def clipped_sum(
     shares = clip / torch.stack(squares).sum(0).sqrt().clamp(min=clip)
     parts = []
     for each, error in zip(inputs, errors, strict=True):
-        kept = error * shares[:, None]
-        parts += [kept.sum(0), (kept.t() @ each).flatten()]
+        clipped_error = error * shares[:, None]
+        parts += [clipped_error.sum(0), (clipped_error.t() @ each).flatten()]
     return torch.cat(parts)
 
 
@@ -159,7 +159,7 @@ def _squared_norms(
     """For each row, the squared norm of its unit's gradient in one linear layer, float32[n]."""
     if patients is None:
         return (inputs.square().sum(1) + 1) * errors.square().sum(1)
-    found = torch.zeros(len(inputs))
+    unit_squares = torch.zeros(len(inputs))
     for rows in _rows_by_size(patients):
         # Double precision: the gradients of a patient's rows may nearly cancel.
         x, e = inputs[rows].double(), errors[rows].double()
@@ -167,8 +167,8 @@ def _squared_norms(
             squares = ((x @ x.mT + 1) * (e @ e.mT)).sum((1, 2)).clamp(min=0)
         else:
             squares = (e.mT @ x).square().sum((1, 2)) + e.sum(1).square().sum(1)
-        found[rows] = squares.float()[:, None]
-    return found
+        unit_squares[rows] = squares.float()[:, None]
+    return unit_squares
 
 
 def _rows_by_size(units: Labels) -> Iterator[torch.Tensor]:
@@ -179,7 +179,7 @@ def _rows_by_size(units: Labels) -> Iterator[torch.Tensor]:
         yield torch.from_numpy(order[starts[sizes == size, None] + np.arange(size)])
 
 
-def _one_by_one(
+def _sum_by_autograd(
     spec: ModelSpec,
     net: Net,
     flat: torch.Tensor,
@@ -193,25 +193,25 @@ def _one_by_one(
     total = torch.zeros_like(flat)
     for rows in chain.from_iterable(_rows_by_size(units)):
         loss = cross_entropy(scores(spec, weights, features[rows]), labels[rows], reduction="sum")
-        found = net.gradients(loss, weights)
-        gradient = torch.cat([each.flatten() for each in found])
+        gradients = net.gradients(loss, weights)
+        gradient = torch.cat([each.flatten() for each in gradients])
         total += gradient * (clip / gradient.norm().clamp(min=clip))
     return total
 
 
-def noised(delta: torch.Tensor, privacy: Privacy, generator: np.random.Generator) -> torch.Tensor:
+def noised(delta: torch.Tensor, privacy: Privacy, rng: np.random.Generator) -> torch.Tensor:
     """Return a clipped and noised update, float32[n_params].
 
     Args:
         delta: The trained update; non-finite values count as zero.
         privacy: At the level of hospitals.
-        generator: Draws the noise.
+        rng: Draws the noise.
     """
-    kept = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
-    kept = kept * (privacy.clip / max(norm_of(kept), privacy.clip))
+    bounded = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
+    bounded = bounded * (privacy.clip / max(norm_of(bounded), privacy.clip))
     longest = privacy.longest(len(delta))
     while True:
-        noise = generator.standard_normal(len(delta)) * (privacy.noise * privacy.clip)
-        found = (kept.double() + torch.from_numpy(noise)).float()
-        if norm_of(found) <= longest:
-            return found
+        noise = rng.standard_normal(len(delta)) * (privacy.noise * privacy.clip)
+        noisy = (bounded.double() + torch.from_numpy(noise)).float()
+        if norm_of(noisy) <= longest:
+            return noisy

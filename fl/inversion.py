@@ -22,21 +22,21 @@ def revealed(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:
     weights = unflatten(spec, delta)
     bias, weight = weights["layers.00.bias"], weights["layers.00.weight"]
     changed = bias.abs() > 1e-12
-    found: torch.Tensor = weight[changed] / bias[changed, None]
-    return found[found.isfinite().all(1)]
+    inputs: torch.Tensor = weight[changed] / bias[changed, None]
+    return inputs[inputs.isfinite().all(1)]
 
 
-def likeness(spec: ModelSpec, seen: torch.Tensor, samples: Samples) -> torch.Tensor:
+def likeness(spec: ModelSpec, reconstructed: torch.Tensor, samples: Samples) -> torch.Tensor:
     """Return each patient's highest correlation with any reconstructed row, float32[n].
 
     Compare it with `class_likeness`: patients of one class resemble each other anyway.
 
     Args:
-        seen: Rows of features, float32[k, input_count].
+        reconstructed: Rows of features, float32[k, input_count].
         samples: The patients.
     """
     features, _ = as_tensors(spec, samples)
-    rows, own = (each - each.mean(1, keepdim=True) for each in (seen, features))
+    rows, own = (each - each.mean(1, keepdim=True) for each in (reconstructed, features))
     rows, own = (each / each.norm(dim=1, keepdim=True).clamp(min=1e-12) for each in (rows, own))
     nearest: torch.Tensor = (own @ rows.T).max(1).values
     return nearest
@@ -48,12 +48,12 @@ def class_likeness(spec: ModelSpec, public: Samples, samples: Samples) -> torch.
     For a class that the public set lacks, the mean of the whole set is taken.
     """
     features, labels = as_tensors(spec, public)
-    found = likeness(spec, features.mean(0, keepdim=True), samples)
+    correlations = likeness(spec, features.mean(0, keepdim=True), samples)
     for label in set(public.labels.tolist()):
         mean = features[labels == label].mean(0, keepdim=True)
         is_of_class = torch.tensor(samples.labels == label)
-        found = torch.where(is_of_class, likeness(spec, mean, samples), found)
-    return found
+        correlations = torch.where(is_of_class, likeness(spec, mean, samples), correlations)
+    return correlations
 
 
 def mean_interval(values: torch.Tensor) -> tuple[float, float, float]:

@@ -31,7 +31,7 @@ def to_onnx(module: nn.Module, input_count: int, metadata: Mapping[str, Any]) ->
     except ImportError:
         raise SpecError(f"ONNX needs other packages: {pip_install('onnx', 'onnxscript')}") from None
     try:
-        with _quiet():
+        with _silence_exporter():
             program = torch.onnx.export(
                 module.eval(),
                 (torch.zeros(2, input_count),),
@@ -53,8 +53,8 @@ def to_onnx(module: nn.Module, input_count: int, metadata: Mapping[str, Any]) ->
         part.doc_string = ""
     for key, value in metadata.items():
         model.metadata_props.add(key=key, value=json.dumps(value, ensure_ascii=False))
-    found: bytes = model.SerializeToString(deterministic=True)
-    return found
+    serialised: bytes = model.SerializeToString(deterministic=True)
+    return serialised
 
 
 def _reason(error: BaseException) -> str:
@@ -65,7 +65,7 @@ def _reason(error: BaseException) -> str:
 
 
 @contextmanager
-def _quiet() -> Iterator[None]:
+def _silence_exporter() -> Iterator[None]:
     """Suppress the exporter's warnings about its own parts, and its dumps of partial graphs."""
     disabled = logging.root.manager.disable
     logging.disable(logging.ERROR)

@@ -31,18 +31,18 @@ def preprocessing(fitted: Fitted) -> dict[str, Any]:
         stated = {"missing": sorted(rule.gaps.numbers), "unit": rule.unit, "dates": rule.dates}
         columns[index] |= {key: value for key, value in stated.items() if value}
     features: list[dict[str, Any]] = []
-    for made in fitted.columns or ():
-        feature: dict[str, Any] = {"column": made.index}
-        if made.category is not None:
-            names = data.categories[made.index]
-            codes = columns[made.index].setdefault("categories", {})
+    for derived in fitted.columns or ():
+        feature: dict[str, Any] = {"column": derived.index}
+        if derived.category is not None:
+            names = data.categories[derived.index]
+            codes = columns[derived.index].setdefault("categories", {})
             numbers = list(map(as_number, names))
-            code = len(codes) if None in numbers else numbers[made.category]
-            feature["equals"] = codes[names[made.category]] = code
-        elif made.says_missing:
+            code = len(codes) if None in numbers else numbers[derived.category]
+            feature["equals"] = codes[names[derived.category]] = code
+        elif derived.says_missing:
             feature["is_missing"] = True
-        elif made.instead is not None:
-            feature["impute"] = made.instead
+        elif derived.instead is not None:
+            feature["impute"] = derived.instead
         features.append(feature)
     features = features or [{"column": index} for index in range(len(columns))]
     if fitted.scale is not None:
@@ -113,8 +113,8 @@ class Prepared(nn.Module):
         if measured.ndim == 4 and list(measured.shape[1:]) != shape:
             measured = measured.movedim(-1, 1)  # colours last, as in MedMNIST
         if measured.ndim < 2 or measured.flatten(1).shape[1] != len(self.columns):
-            found = list(measured.shape)
-            raise DataError(f"expected input [n, {len(self.columns)}], found {found}")
+            input_shape = list(measured.shape)
+            raise DataError(f"expected input [n, {len(self.columns)}], found {input_shape}")
         values = measured.flatten(1).index_select(1, self.index)
         declared = (values.to(torch.float32).unsqueeze(2) == self.missing_codes).any(2)
         missing = torch.isnan(values) | declared
@@ -136,17 +136,17 @@ class Prepared(nn.Module):
             DataError: A column is missing, or a cell of a numeric column is not a number.
         """
         names = {formed(str(name)): name for name in frame}
-        found = []
+        columns = []
         for index, name in enumerate(self.columns):
             if name not in names:
                 raise DataError(f"the frame has no column {name!r}, which the model needs")
             cells = list(frame[names[name]])
             if name in self.categories:
-                found.append([_code(self.categories[name], cell) for cell in cells])
+                columns.append([_code(self.categories[name], cell) for cell in cells])
             else:
                 rule = self._rules.get(index, ColumnRule(MissingValues(())))
-                found.append(_numbers(name, cells, rule))
-        return torch.tensor(found, dtype=torch.float64).T
+                columns.append(_numbers(name, cells, rule))
+        return torch.tensor(columns, dtype=torch.float64).T
 
 
 def _code(codes: Mapping[str, float], cell: object) -> float:

@@ -61,7 +61,6 @@ class Quantizer:
     bound: int
     """B: the norm of the integers, at most."""
     rounding: Rounding = Rounding.TRUNCATE
-    """The rounding mode."""
 
     def __post_init__(self) -> None:
         if self.length < 1:
@@ -113,13 +112,13 @@ class QuantizedUpdate:
 
 
 def quantize(
-    quantizer: Quantizer, delta: torch.Tensor, generator: np.random.Generator | None = None
+    quantizer: Quantizer, delta: torch.Tensor, rng: np.random.Generator | None = None
 ) -> QuantizedUpdate:
     """Clip an update and round it to integers.
 
     Args:
         delta: float32 or float64[n_params].
-        generator: The randomness of unbiased rounding.
+        rng: The randomness of unbiased rounding.
 
     Raises:
         UpdateError: The delta has another length, or a value that is not finite.
@@ -127,9 +126,9 @@ def quantize(
     """
     scaled = clipped(quantizer, delta) * quantizer.scale
     if quantizer.rounding is Rounding.UNBIASED:
-        if generator is None:
+        if rng is None:
             raise SpecError("unbiased rounding needs a random number generator")
-        values = _round_unbiased(quantizer, scaled, generator)
+        values = _round_unbiased(quantizer, scaled, rng)
     else:
         values = np.trunc(scaled).astype(np.int64)
     return QuantizedUpdate(values, quantizer.scale)
@@ -164,11 +163,11 @@ def clipped(quantizer: Quantizer, delta: torch.Tensor) -> NDArray[np.float64]:
 
 
 def _round_unbiased(
-    quantizer: Quantizer, scaled: NDArray[np.float64], generator: np.random.Generator
+    quantizer: Quantizer, scaled: NDArray[np.float64], rng: np.random.Generator
 ) -> NDArray[np.int64]:
     """Round up with the probability of the fraction; again if the result is too long."""
     for _ in range(ATTEMPTS_MAX):
-        values = np.floor(scaled + generator.random(len(scaled))).astype(np.int64)
+        values = np.floor(scaled + rng.random(len(scaled))).astype(np.int64)
         if int(values @ values) <= quantizer.bound**2:
             return values
     return np.trunc(scaled).astype(np.int64)

@@ -35,7 +35,7 @@ def foreign_weights(data: bytes) -> Weights:
     Raises:
         WeightsError: The format is unknown, or the tensors form no chain of linear layers.
     """
-    tensors = _tensors(data)
+    tensors = _read_tensors(data)
     layers = []
     for name in sorted(tensors, key=lambda name: re.sub(r"\d+", lambda n: n[0].zfill(9), name)):
         weight, bias = tensors[name], tensors.get(name.removesuffix("weight") + "bias")
@@ -48,7 +48,7 @@ def foreign_weights(data: bytes) -> Weights:
     size = sum(weight.numel() for weight, _ in layers)
     if len(layers) > LAYER_COUNT_MAX or size > PARAMETER_COUNT_MAX:
         raise WeightsError(f"over {LAYER_COUNT_MAX} layers or {PARAMETER_COUNT_MAX} parameters")
-    chain = _chained(layers)
+    chain = _order_layers(layers)
     if not chain or any(each.ndim > 2 for each in tensors.values()):
         raise WeightsError(
             f"expected the tensors of a logistic model or an mlp, found {sorted(tensors)[:4]}"
@@ -60,7 +60,7 @@ def foreign_weights(data: bytes) -> Weights:
     }
 
 
-def _chained(layers: list[_Layer]) -> list[_Layer]:
+def _order_layers(layers: list[_Layer]) -> list[_Layer]:
     """Order layers so that each takes the outputs of the previous one; names break ties."""
     if all(len(bias) == weight.shape[1] for (_, bias), (weight, _) in pairwise(layers)):
         return layers
@@ -75,15 +75,15 @@ def _chained(layers: list[_Layer]) -> list[_Layer]:
     return []
 
 
-def _tensors(data: bytes) -> Mapping[str, torch.Tensor]:
+def _read_tensors(data: bytes) -> Mapping[str, torch.Tensor]:
     """Recognise the format by its first bytes, and read it."""
     try:
         if data[8:9] == b"{":
             return safetensors.torch.load(data)
         if data.startswith((_ZIP, b"\x80")):
-            return _of_checkpoint(data)
+            return _read_checkpoint(data)
         if data.startswith(b"\x08"):  # the field ir_version
-            return _of_onnx(data)
+            return _read_onnx(data)
     except WeightsError:
         raise
     except UnpicklingError:
@@ -95,7 +95,7 @@ def _tensors(data: bytes) -> Mapping[str, torch.Tensor]:
     raise WeightsError("expected safetensors, a PyTorch state_dict or ONNX")
 
 
-def _of_checkpoint(data: bytes) -> Mapping[str, torch.Tensor]:
+def _read_checkpoint(data: bytes) -> Mapping[str, torch.Tensor]:
     if data.startswith(_ZIP):
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             if sum(each.file_size for each in archive.infolist()) > UNPACKED_BYTES_MAX:
@@ -111,7 +111,7 @@ def _of_checkpoint(data: bytes) -> Mapping[str, torch.Tensor]:
     return {}
 
 
-def _of_onnx(data: bytes) -> Mapping[str, torch.Tensor]:
+def _read_onnx(data: bytes) -> Mapping[str, torch.Tensor]:
     try:
         import onnx
     except ImportError:

@@ -59,20 +59,20 @@ def bulyan(updates: torch.Tensor, f: int) -> torch.Tensor:
     return mean_around_median(updates[picked], len(picked) - 2 * f)
 
 
-def mean_around_median(updates: torch.Tensor, kept: int) -> torch.Tensor:
-    """Return for each coordinate the mean of the `kept` values nearest to the median.
+def mean_around_median(updates: torch.Tensor, kept_count: int) -> torch.Tensor:
+    """Return for each coordinate the mean of the `kept_count` values nearest to the median.
 
     These values are adjacent when sorted. Of two equally wide windows, the lower one is used.
     """
     ordered, middle = sorted_columns(updates), median(updates)
     nearest = torch.full_like(middle, torch.inf)
-    found = torch.zeros_like(middle)
-    for start in range(len(updates) - kept + 1):
-        window = ordered[start : start + kept]
+    means = torch.zeros_like(middle)
+    for start in range(len(updates) - kept_count + 1):
+        window = ordered[start : start + kept_count]
         reach = torch.maximum(middle - window[0], window[-1] - middle)
-        found = torch.where(reach < nearest, mean(window), found)
+        means = torch.where(reach < nearest, mean(window), means)
         nearest = torch.minimum(reach, nearest)
-    return found
+    return means
 
 
 def geometric_median(updates: torch.Tensor, steps: int = 32) -> torch.Tensor:
@@ -137,9 +137,9 @@ def clipped(updates: torch.Tensor, radius: float) -> torch.Tensor:
 
 def nearest_neighbour_mixing(updates: torch.Tensor, f: int) -> torch.Tensor:
     """Replace each row by the mean of its n - f nearest, itself included (Allouah et al., 2023)."""
-    kept = len(updates) - f
-    nearest = squared_distances(updates).argsort(dim=1, stable=True)[:, :kept]
-    weights = torch.zeros(len(updates), len(updates)).scatter_(1, nearest, 1 / kept)
+    neighbour_count = len(updates) - f
+    nearest = squared_distances(updates).argsort(dim=1, stable=True)[:, :neighbour_count]
+    weights = torch.zeros(len(updates), len(updates)).scatter_(1, nearest, 1 / neighbour_count)
     return weights @ updates
 
 
@@ -204,7 +204,7 @@ def _radius(updates: torch.Tensor, setting: Setting) -> float:
     return setting.radius or float(updates.norm(dim=1).median())
 
 
-def _trusted(updates: torch.Tensor, setting: Setting) -> torch.Tensor:
+def _apply_trust_root(updates: torch.Tensor, setting: Setting) -> torch.Tensor:
     if setting.root is None:
         raise SpecError("the rule trust-root needs an update trained on the root set")
     return trust_root(updates, setting.root)
@@ -222,7 +222,7 @@ RULES: Final[Mapping[str, Rule]] = MappingProxyType(
         "centred-clipping": Rule(
             lambda x, s: centred_clipping(x, _radius(x, s)), lambda f: 2 * f + 1
         ),
-        "trust-root": Rule(_trusted, lambda _: 1),
+        "trust-root": Rule(_apply_trust_root, lambda _: 1),
         "clip": Rule(lambda x, s: clipped(x, _radius(x, s)), lambda _: 1, mixes=True),
         "nearest-neighbour-mixing": Rule(
             lambda x, s: nearest_neighbour_mixing(x, s.faulty),

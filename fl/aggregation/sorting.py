@@ -19,7 +19,7 @@ def sorted_columns(rows: torch.Tensor) -> torch.Tensor:
     """Return float32[n, d] with every column in ascending order."""
     if rows.shape[1] <= _FEW_COLUMNS:
         return rows.sort(dim=0, stable=True).values
-    found = torch.empty_like(rows)
+    ordered = torch.empty_like(rows)
     for start in range(0, rows.shape[1], _COLUMNS):
         block = list(rows[:, start : start + _COLUMNS].clone().unbind(0))
         spare = torch.empty_like(block[0])
@@ -28,8 +28,8 @@ def sorted_columns(rows: torch.Tensor) -> torch.Tensor:
             torch.maximum(block[low], block[high], out=block[high])
             block[low], spare = spare, block[low]
         for number, row in enumerate(block):
-            found[number, start : start + _COLUMNS] = row
-    return found
+            ordered[number, start : start + _COLUMNS] = row
+    return ordered
 
 
 @lru_cache(maxsize=64)
@@ -37,13 +37,13 @@ def _comparators(count: int) -> tuple[tuple[int, int], ...]:
     """Return the pairs of rows that are compared, in order."""
     if count < 2:
         return ()
-    found = []
+    pairs = []
     top = 1 << ((count - 1).bit_length() - 1)
     p = top
     while p:
         q, r, d = top, 0, p
         while d:
-            found += [(i, i + d) for i in range(count - d) if i & p == r]
+            pairs += [(i, i + d) for i in range(count - d) if i & p == r]
             d, q, r = q - p, q >> 1, p
         p >>= 1
-    return tuple(found)
+    return tuple(pairs)

@@ -24,18 +24,18 @@ _DEMENTED: Final = 1.0
 
 def ageing() -> Dataset:
     """Return 600 people with 4 visits each, in order; 1 = demented at that visit."""
-    chance = np.random.default_rng(SEED)
-    sick = chance.random(PEOPLE) < 0.45
-    begins = np.where(sick, chance.normal(0.9, 0.6, PEOPLE), chance.normal(0.0, 0.3, PEOPLE))
-    speed = np.where(sick, chance.gamma(4, 0.08, PEOPLE), 0.0)
+    rng = np.random.default_rng(SEED)
+    sick = rng.random(PEOPLE) < 0.45
+    begins = np.where(sick, rng.normal(0.9, 0.6, PEOPLE), rng.normal(0.0, 0.3, PEOPLE))
+    speed = np.where(sick, rng.gamma(4, 0.08, PEOPLE), 0.0)
     years = np.arange(VISITS) * 1.5
     severity = np.maximum(begins[:, None] + speed[:, None] * years, 0)
-    age = chance.uniform(61, 90, PEOPLE)[:, None] + years
-    man = (chance.random(PEOPLE) < 0.43).astype(np.float64)
-    education = np.clip(chance.normal(14.6, 2.9, PEOPLE), 6, 23).round()
-    status = np.clip(5.5 - education / 5 + chance.normal(0, 0.8, PEOPLE), 1, 5).round()
-    skull = chance.normal(1400, 120, PEOPLE) + 190 * man
-    noise = chance.normal(size=(2, PEOPLE, VISITS))
+    age = rng.uniform(61, 90, PEOPLE)[:, None] + years
+    man = (rng.random(PEOPLE) < 0.43).astype(np.float64)
+    education = np.clip(rng.normal(14.6, 2.9, PEOPLE), 6, 23).round()
+    status = np.clip(5.5 - education / 5 + rng.normal(0, 0.8, PEOPLE), 1, 5).round()
+    skull = rng.normal(1400, 120, PEOPLE) + 190 * man
+    noise = rng.normal(size=(2, PEOPLE, VISITS))
     points = 29.2 - 2.4 * severity**1.3 + 0.08 * (education[:, None] - 14.6) + noise[0]
     brain = 0.745 - 0.0025 * (age - 75) - 0.016 * severity + 0.018 * noise[1]
     measured = [

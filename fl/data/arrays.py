@@ -87,18 +87,18 @@ def read_npz(
     remarks = []
     for site, path in files.items():
         arrays = read_arrays(path)
-        found = _parts(path, arrays)
+        file_parts = _take_parts(path, arrays)
         if arrays:
             remarks.append(
                 f"{path.name}: the arrays {listed(sorted(arrays))} are not used; sites and "
                 f"patients come from arrays named like the labels ('sites', 'train_patients')"
             )
-        parts += found
+        parts += file_parts
         if len(files) > 1:
-            places += [np.full(len(part.labels), site) for part in found]
-        elif _in_all(found, "sites"):
-            places += [part.sites for part in found if part.sites is not None]
-    return replace(_joined(name, parts, places, merge or {}), remarks=tuple(remarks))
+            places += [np.full(len(part.labels), site) for part in file_parts]
+        elif _in_all(file_parts, "sites"):
+            places += [part.sites for part in file_parts if part.sites is not None]
+    return replace(_join_parts(name, parts, places, merge or {}), remarks=tuple(remarks))
 
 
 def _in_all(parts: Sequence[_Part], what: Literal["sites", "patients"]) -> bool:
@@ -122,7 +122,7 @@ def read_arrays(path: Path) -> dict[str, _Array]:
     """
     try:
         with zipfile.ZipFile(path) as archive:
-            return _members(path, archive)
+            return _read_members(path, archive)
     except zipfile.BadZipFile as error:
         raise DataError(f"{path}: not an .npz file ({error}); save it with numpy.savez") from None
     except OSError as error:
@@ -130,7 +130,7 @@ def read_arrays(path: Path) -> dict[str, _Array]:
         raise DataError(f"{path}: cannot be read ({reason}); name a readable data file") from None
 
 
-def _members(path: Path, archive: zipfile.ZipFile) -> dict[str, _Array]:
+def _read_members(path: Path, archive: zipfile.ZipFile) -> dict[str, _Array]:
     """Read every array, after a look at all headers."""
     members = [each for each in archive.infolist() if each.filename.endswith(".npy")]
     size_bytes = sum(each.file_size for each in members)
@@ -139,12 +139,12 @@ def _members(path: Path, archive: zipfile.ZipFile) -> dict[str, _Array]:
             f"{path}: {size_bytes} bytes unpacked, over the limit of {SIZE_BYTES_MAX}; use fewer "
             "rows"
         )
-    found = {}
+    arrays = {}
     for member in members:
         name = member.filename.removesuffix(".npy")
         try:
             with archive.open(member) as file:
-                found[name] = _array(file.read(member.file_size))
+                arrays[name] = _read_array(file.read(member.file_size))
         except (zipfile.BadZipFile, zlib.error, EOFError) as error:
             reason = "bad CRC" if "CRC" in str(error) else str(error).lower()
             raise DataError(
@@ -152,10 +152,10 @@ def _members(path: Path, archive: zipfile.ZipFile) -> dict[str, _Array]:
             ) from None
         except DataError as error:
             raise DataError(f"{path}: member {name!r} {error}") from None
-    return found
+    return arrays
 
 
-def _array(data: bytes) -> _Array:
+def _read_array(data: bytes) -> _Array:
     """Return the array in a member; as many bytes as its header states, and no Python objects.
 
     Raises:
@@ -175,7 +175,7 @@ def _array(data: bytes) -> _Array:
     return flat.reshape(shape, order="F" if by_column else "C")
 
 
-def _parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
+def _take_parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
     """Take the sets of a file out of its arrays; unused arrays remain."""
     with_labels = {
         rows: about
@@ -240,7 +240,7 @@ def _rows(path: Path, name: str, values: _Array) -> tuple[_Array, tuple[int, ...
     return values.reshape(len(values), math.prod(values.shape[1:])), shape
 
 
-def _joined(
+def _join_parts(
     name: str, parts: list[_Part], places: list[_Array], merge: Mapping[str, Sequence[str]]
 ) -> Dataset:
     """Put all sets one after the other, each row with the set that it is kept for."""
@@ -278,7 +278,7 @@ def _joined(
         classes.texts,
         sites=None if sites is None else sites.codes,
         site_names=() if sites is None else sites.texts,
-        patients=_patients(parts, None if sites is None else sites.codes),
+        patients=_number_patients(parts, None if sites is None else sites.codes),
         reserved=reserved if reserved.any() else None,
         image_shape=first.shape,
         pixel_max=first.pixel_max,
@@ -301,17 +301,17 @@ def _names(path: Path, what: str, values: Sequence[_Array]) -> Names:
     return renamed(Names(codes.astype(np.int64), texts, ()), {})
 
 
-def _patients(parts: Sequence[_Part], sites: Labels | None) -> Labels | None:
+def _number_patients(parts: Sequence[_Part], sites: Labels | None) -> Labels | None:
     """Return whose row each is; every file counts its patients by itself."""
     if not _in_all(parts, "patients"):
         return None
-    found, count = [], 0
+    per_file, count = [], 0
     for path in dict.fromkeys(part.path for part in parts):
         there = [part.patients for part in parts if part.path == path and part.patients is not None]
         codes = _names(path, "patients", there).codes
-        found.append(codes + count)
+        per_file.append(codes + count)
         count += int(codes.max()) + 1
-    whose = np.concatenate(found)
+    whose = np.concatenate(per_file)
     if sites is not None:
         _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
         for row in np.flatnonzero(sites != sites[first[of_rows]])[:1].tolist():

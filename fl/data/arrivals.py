@@ -23,7 +23,7 @@ def blocks_by_rate(
     division: Division,
     fractions: tuple[float, float],
     shift: float,
-    generator: np.random.Generator,
+    rng: np.random.Generator,
 ) -> Labels:
     """The block of each row, int64[n]. All rows of a patient arrive together.
 
@@ -33,12 +33,12 @@ def blocks_by_rate(
         fractions: The fraction of a set's patients in block 0, and in each later block.
         shift: Population drift, from 0 to 1: the fraction of the patients who arrive in the order
             of their classes. The others arrive in random order.
-        generator: The only randomness.
+        rng: The only randomness.
     """
     (first, later), count = fractions, len(patients.labels)
-    times = generator.random(count)
+    times = rng.random(count)
     by_class = np.argsort(np.argsort(patients.labels + times)) / count
-    times = np.where(generator.random(count) < shift, by_class, times)
+    times = np.where(rng.random(count) < shift, by_class, times)
     blocks = np.zeros(count, np.int64)
     for _, rows in division.sets():
         members = np.unique(patients.of_rows[rows])

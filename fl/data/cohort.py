@@ -68,8 +68,8 @@ def fitted_on(dataset: Dataset, division: Division, preparation: Preparation = B
         DataError: A column has no value where the preparation looks.
     """
     trains = [each.train for each in division.hospitals]
-    seen = [division.global_rows] if preparation.fit == "global" else trains
-    return fitted(dataset, seen, preparation)
+    fit_rows = [division.global_rows] if preparation.fit == "global" else trains
+    return fitted(dataset, fit_rows, preparation)
 
 
 def cohort_of(dataset: Dataset, division: Division, preparation: Preparation = BY_G) -> Cohort:

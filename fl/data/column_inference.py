@@ -79,31 +79,31 @@ class InferredTable:
     """Why columns are left out, a sentence each."""
 
 
-def proposed(table: Table, name: str, given: TableSpec, fractions: Fractions) -> InferredTable:
+def proposed(table: Table, name: str, declared: TableSpec, fractions: Fractions) -> InferredTable:
     """Propose what the columns of a table are.
 
     Args:
         table: The table.
         name: The name of the data set.
-        given: The declarations so far; a label without a name is searched for.
+        declared: The declarations so far; a label without a name is searched for.
         fractions: How much of the data goes where.
 
     Raises:
         DataError: Nothing is left to learn from.
     """
-    for column, what in given.named():
+    for column, what in declared.named():
         table.check(column, what)
     check_length(table.path, len(table))
-    spec = replace(given, missing=tuple(dict.fromkeys((*given.missing, *_gaps_in(table)))))
+    spec = replace(declared, missing=tuple(dict.fromkeys((*declared.missing, *_gaps_in(table)))))
     remarks: list[str] = []
-    spec = _with_label(table, spec, remarks)
-    spec = _with_site_and_patient(table, spec, remarks)
-    sign, kept = cache(partial(sign_shown, table)), with_values(table, spec)
+    spec = _infer_label(table, spec, remarks)
+    spec = _infer_site_and_patient(table, spec, remarks)
+    sign, complete = cache(partial(sign_shown, table)), with_values(table, spec)
     for column in table.names:
         roles = (spec.label, spec.site, spec.patient, *spec.drop, *spec.categories, *table.index)
         if column in roles or column in table.categories:
             continue
-        spec, reason = _with_feature(kept, column, spec, sign)
+        spec, reason = _infer_feature(complete, column, spec, sign)
         if reason:
             remarks.append(f"{column!r} is left out: {reason}")
     dataset = dataset_of(name, {"": table}, spec)
@@ -125,21 +125,21 @@ def _words(column: Column) -> list[str]:
     if not is_text(column):
         return [""] if truths(column.is_null(nan_is_null=True)).any() else []
     others = column.filter(compute.invert(compute.match_substring_regex(column, r"^[+-]?[.,]?\d")))
-    found: list[str] = others.unique().to_pylist()
-    return found
+    words: list[str] = others.unique().to_pylist()
+    return words
 
 
-def _with_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
     """Find the outcome: by its name, or else the last column with few classes."""
     if spec.label:
-        return _with_classes(table, spec)
-    roles = (spec.site, spec.patient, *_named(table, _SITES), *_named(table, _PATIENTS))
-    taken = {*roles, *table.index, *spec.drop}
-    candidates = [name for name in reversed(table.names) if name not in taken]
+        return _infer_classes(table, spec)
+    roles = (spec.site, spec.patient, *_find_named(table, _SITES), *_find_named(table, _PATIENTS))
+    assigned = {*roles, *table.index, *spec.drop}
+    candidates = [name for name in reversed(table.names) if name not in assigned]
     for name in sorted(candidates, key=lambda name: _rank(name, _OUTCOMES)):
         if not 2 <= len(names_in(table.cells(name), spec.gaps(name)).texts) <= CLASSES_MAX:
             continue
-        tried = _with_classes(table, replace(spec, label=name))
+        tried = _infer_classes(table, replace(spec, label=name))
         try:
             classes([with_values(table, tried)], tried, None, ())
         except DataError as error:
@@ -151,20 +151,20 @@ def _with_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
     return spec
 
 
-def _with_classes(table: Table, spec: TableSpec) -> TableSpec:
+def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
     """Drop rows without an outcome, and group several spellings of yes and no."""
     texts = sorted(names_in(table.cells(spec.label), spec.gaps(spec.label)).texts)
     yes, no = (tuple(text for text in texts if folded(text) in words) for words in (_YES, _NO))
     if not spec.positive and yes and no and len(yes) + len(no) == len(texts) > 2:
         spec = replace(spec, positive=yes, negative=no)
-    return _complete(table, spec, spec.label)
+    return _drop_incomplete(table, spec, spec.label)
 
 
 def _reason(table: Table, error: DataError) -> str:
     return str(error).removeprefix(str(table.path)).lstrip(",: ")
 
 
-def _complete(table: Table, spec: TableSpec, name: str) -> TableSpec:
+def _drop_incomplete(table: Table, spec: TableSpec, name: str) -> TableSpec:
     """Leave out the rows in which a column is missing, if there are any."""
     missing = (names_in(table.cells(name), spec.gaps(name)).codes < 0).any()
     if not missing or name in spec.drop_rows:
@@ -172,20 +172,20 @@ def _complete(table: Table, spec: TableSpec, name: str) -> TableSpec:
     return replace(spec, drop_rows=(*spec.drop_rows, name))
 
 
-def _with_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
     """Find the columns of site and patient by their names."""
-    taken = (spec.label, spec.site, spec.patient, *spec.drop, *spec.categories)
-    for name in _named(table, _SITES, taken) if spec.site is None else (spec.site,):
-        tried = _complete(table, replace(spec, site=name), name)
+    assigned = (spec.label, spec.site, spec.patient, *spec.drop, *spec.categories)
+    for name in _find_named(table, _SITES, assigned) if spec.site is None else (spec.site,):
+        tried = _drop_incomplete(table, replace(spec, site=name), name)
         with suppress(DataError):
             _, names = sites({"": with_values(table, tried)}, tried)
             if 1 < len(names) <= len(table) / SAMPLES_MIN:
                 spec = tried
                 break
-    for name in _named(table, _PATIENTS, taken) if spec.patient is None else ():
-        tried, kept = replace(spec, patient=name), with_values(table, spec)
+    for name in _find_named(table, _PATIENTS, assigned) if spec.patient is None else ():
+        tried, complete = replace(spec, patient=name), with_values(table, spec)
         try:
-            whose, _ = patients([kept], tried, *sites({"": kept}, tried))
+            whose, _ = patients([complete], tried, *sites({"": complete}, tried))
         except DataError as error:
             remarks.append(f"{name!r} is left out: {_reason(table, error)}")
             spec = replace(spec, drop=(*spec.drop, name))
@@ -195,36 +195,38 @@ def _with_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) ->
     return spec
 
 
-def _named(table: Table, words: Sequence[str], taken: Sequence[str | None] = ()) -> list[str]:
+def _find_named(
+    table: Table, words: Sequence[str], assigned: Sequence[str | None] = ()
+) -> list[str]:
     """Return the columns that are named after one of some words, the likeliest first."""
-    found = [
+    matching = [
         name
         for name in table.names
-        if name not in taken
+        if name not in assigned
         and _rank(name, words) < len(words)
-        and _parts(name) <= {*words, *_IDENTIFYING}
+        and _split_name(name) <= {*words, *_IDENTIFYING}
     ]
-    return sorted(found, key=lambda name: _rank(name, words))
+    return sorted(matching, key=lambda name: _rank(name, words))
 
 
 def _rank(name: str, words: Sequence[str]) -> int:
     """Return the index of the first word that is part of a name, or the number of words."""
-    parts = _parts(name)
+    parts = _split_name(name)
     return next((rank for rank, word in enumerate(words) if word in parts), len(words))
 
 
-def _parts(name: str) -> set[str]:
+def _split_name(name: str) -> set[str]:
     """Split a name into lower-case words without accents."""
     plain = unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode()
     return set(re.findall(r"[a-z]+", re.sub(r"([a-z])([A-Z])", r"\1 \2", plain).lower()))
 
 
-def _with_feature(
+def _infer_feature(
     table: Table, name: str, spec: TableSpec, sign: Callable[[], Sign | None]
 ) -> tuple[TableSpec, str]:
     """Find the type of a feature; if none fits, drop the column and return the reason."""
     reason = ""
-    for tried in _readings(table, name, spec):
+    for tried in _candidate_rules(table, name, spec):
         names: Sequence[str] = ()
         try:
             if name in tried.categories:
@@ -245,7 +247,7 @@ def _with_feature(
     return replace(spec, drop=(*spec.drop, name)), reason
 
 
-def _readings(table: Table, name: str, spec: TableSpec) -> Iterator[TableSpec]:
+def _candidate_rules(table: Table, name: str, spec: TableSpec) -> Iterator[TableSpec]:
     """Yield the rules by which a feature might be read, the simplest first."""
     yield spec
     column, gaps = table.cells(name), spec.gaps(name)

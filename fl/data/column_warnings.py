@@ -56,20 +56,25 @@ def of_numbers(
             "are codes, list it under data.columns.categories"
         )
     for at in (0, -1):
-        if (value := _sentinel(values, counts, at)) is not None:
+        if (value := _find_sentinel(values, counts, at)) is not None:
             yield (
                 f"is {value:g} in {counts[at]} rows, far from all others: if that marks a missing "
                 f"value, set data.missing.where: {{{name}: {value:g}}}"
             )
-    known = {site: median for site, median in medians.items() if median is not None and median > 0}
-    if len(known) > 1:
-        low, high = min(known, key=known.__getitem__), max(known, key=known.__getitem__)
-        if known[high] >= UNIT_FACTOR * known[low]:
+    positive_medians = {
+        site: median for site, median in medians.items() if median is not None and median > 0
+    }
+    if len(positive_medians) > 1:
+        low, high = (
+            min(positive_medians, key=positive_medians.__getitem__),
+            max(positive_medians, key=positive_medians.__getitem__),
+        )
+        if positive_medians[high] >= UNIT_FACTOR * positive_medians[low]:
             yield (
-                f"has a median of {known[low]:g} at {low} and {known[high]:g} at {high}: "
-                f"another unit?"
+                f"has a median of {positive_medians[low]:g} at {low} and "
+                f"{positive_medians[high]:g} at {high}: another unit?"
             )
-    yield from _tells(column, labels)
+    yield from _warn_of_label_leak(column, labels)
 
 
 def of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterator[str]:
@@ -81,15 +86,15 @@ def of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterat
     gaps = [name for name in names if is_usual(name) and not may_be_name(name, names)]
     if gaps:
         yield (
-            f"{_listed(gaps)} is a category: if it marks a missing value, add it to "
+            f"{_format_list(gaps)} is a category: if it marks a missing value, add it to "
             "data.missing.values"
         )
     rows = _sample(len(codes))
     table = np.zeros((len(names) + 1, labels.max() + 1), dtype=np.int64)
     np.add.at(table, (codes[rows], labels[rows]), 1)
-    told = table.max(axis=1).sum() / len(rows)
-    if told >= NEARLY_ALL > table.sum(axis=0).max() / len(rows) and len(names) <= len(rows) / 5:
-        yield _alone(told)
+    accuracy = table.max(axis=1).sum() / len(rows)
+    if accuracy >= NEARLY_ALL > table.sum(axis=0).max() / len(rows) and len(names) <= len(rows) / 5:
+        yield _alone(accuracy)
 
 
 def of_classes(counts: Mapping[str, int]) -> Iterator[str]:
@@ -130,7 +135,7 @@ def _counts_rows(column: Measurements) -> bool:
 
 def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
     for group in alike(names):
-        yield f"{_listed(group)} differ in spelling only, and are {len(group)} {what}"
+        yield f"{_format_list(group)} differ in spelling only, and are {len(group)} {what}"
 
 
 def of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
@@ -138,18 +143,18 @@ def of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
     for site, own in names.items():
         others = {name for other, each in names.items() if other != site for name in each}
         if own and others and not own.keys() & others:
-            theirs = _listed(sorted(others)[:3])
-            yield f"{site} writes {_listed([*own][:3])}, and the others write {theirs}"
+            theirs = _format_list(sorted(others)[:3])
+            yield f"{site} writes {_format_list([*own][:3])}, and the others write {theirs}"
 
 
 def missing_codes(column: Measurements) -> list[float]:
     """Return the numbers of a column that look like codes for a missing value, such as 999."""
     values, counts = np.unique(column[~np.isnan(column)], return_counts=True)
-    ends = (_sentinel(values, counts, at) for at in (0, -1) if len(values) > 1)
+    ends = (_find_sentinel(values, counts, at) for at in (0, -1) if len(values) > 1)
     return [value for value in ends if value is not None]
 
 
-def _sentinel(values: Measurements, counts: Labels, at: int) -> float | None:
+def _find_sentinel(values: Measurements, counts: Labels, at: int) -> float | None:
     """Return the least or largest value if it looks like a code for a missing value."""
     value, others = float(values[at]), values[1:] if at == 0 else values[:-1]
     nearest, spread = float(others[at]), float(others[-1] - others[0])
@@ -164,7 +169,7 @@ def _sentinel(values: Measurements, counts: Labels, at: int) -> float | None:
     return value if is_zero else None
 
 
-def _tells(column: Measurements, labels: Labels) -> Iterator[str]:
+def _warn_of_label_leak(column: Measurements, labels: Labels) -> Iterator[str]:
     """Say whether one threshold in a column, or its gaps, tells a class from all others."""
     rows = _sample(len(column))
     values, classes = column[rows], labels[rows]
@@ -177,9 +182,9 @@ def _tells(column: Measurements, labels: Labels) -> Iterator[str]:
         below = np.concatenate(([0], np.cumsum(members[order])))[ends]
         right = below + (len(rows) - ends) - (members.sum() - below)
         shares = np.append(right / len(rows), (missing == members).mean())
-        told = float(np.maximum(shares, 1 - shares).max())
-        if told >= NEARLY_ALL > base:
-            yield _alone(told)
+        accuracy = float(np.maximum(shares, 1 - shares).max())
+        if accuracy >= NEARLY_ALL > base:
+            yield _alone(accuracy)
             return
 
 
@@ -195,5 +200,5 @@ def _sample(count: int) -> Labels:
     return np.unique(np.linspace(0, count - 1, min(count, ROWS_MAX)).astype(np.int64))
 
 
-def _listed(names: Sequence[str]) -> str:
+def _format_list(names: Sequence[str]) -> str:
     return ", ".join(map(repr, names))

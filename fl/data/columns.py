@@ -104,9 +104,9 @@ def features_of(table: Table, spec: TableSpec) -> tuple[str, ...]:
     Raises:
         DataError: There is none.
     """
-    taken = {spec.label, spec.site, spec.patient, spec.arrival, *spec.drop}
-    taken.update(_unnamed_index(table, spec))
-    features = tuple(name for name in table.names if name not in taken)
+    non_features = {spec.label, spec.site, spec.patient, spec.arrival, *spec.drop}
+    non_features.update(_unnamed_index(table, spec))
+    features = tuple(name for name in table.names if name not in non_features)
     if not features:
         where = f"{table.path}, line {table.header_line}"
         raise DataError(
@@ -124,8 +124,8 @@ def _unnamed_index(table: Table, spec: TableSpec) -> tuple[str, ...]:
 def _check_alike(first: Table, other: Table, spec: TableSpec) -> None:
     """Check that two files have the same columns, in whatever order."""
     for one, two in ((first, other), (other, first)):
-        known = {*two.names, *spec.drop, *_unnamed_index(one, spec)}
-        lacking = [each for each in one.names if each not in known]
+        allowed = {*two.names, *spec.drop, *_unnamed_index(one, spec)}
+        lacking = [each for each in one.names if each not in allowed]
         if lacking:
             raise DataError(
                 f"{two.path} lacks the column {lacking[0]!r} that {one.path} has; drop it under "
@@ -183,13 +183,13 @@ def coded(
             if text not in gaps and text in (*part.missing, *part.texts):
                 rows = names_in(table.cells(name), MissingValues((text,))).codes < 0
                 refuse_missing(table.at(int(np.flatnonzero(rows)[0]), name), text)
-    found = indexed(where, together(parts))
-    if len(found.texts) > CATEGORY_COUNT_MAX:
+    categories = indexed(where, together(parts))
+    if len(categories.texts) > CATEGORY_COUNT_MAX:
         raise DataError(
-            f"{where}: {len(found.texts)} categories, over the limit of {CATEGORY_COUNT_MAX}; drop "
-            f"the column under data.columns.drop"
+            f"{where}: {len(categories.texts)} categories, over the limit of "
+            f"{CATEGORY_COUNT_MAX}; drop the column under data.columns.drop"
         )
-    return np.where(found.codes < 0, np.nan, found.codes), found.texts
+    return np.where(categories.codes < 0, np.nan, categories.codes), categories.texts
 
 
 def _refuse_merged(table: Table, name: str, values: Measurements) -> None:

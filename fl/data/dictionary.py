@@ -44,17 +44,16 @@ class ValueSummary:
 
 @dataclass(frozen=True, slots=True)
 class ColumnSummary:
-    """One column."""
+    """The role and the values of one column of a data set."""
 
     name: str
     role: Role
-    """Its role."""
     kind: Kind
     """How its cells are read."""
     distinct: int
     """How many of its values are different."""
     values: ValueSummary
-    """In all rows."""
+    """Its values in the rows of all sites together."""
     gap_words: Mapping[str, int] = field(default_factory=dict)
     """The markers of missing values, with their counts; an empty cell is the empty text."""
     sites: Mapping[str, ValueSummary] = field(default_factory=dict)
@@ -85,11 +84,11 @@ def dictionary_of(
     """
     by_site = _rows_by_site(dataset)
     features = {
-        name: _feature(dataset, index, by_site)
+        name: _describe_feature(dataset, index, by_site)
         for index, name in enumerate(() if dataset.image_shape else dataset.feature_names)
     }
     if not tables or spec is None:
-        outcome = _names(OUTCOME, "outcome", dataset.labels, dataset.class_names, by_site)
+        outcome = _describe_names(OUTCOME, "outcome", dataset.labels, dataset.class_names, by_site)
         return Dictionary((*features.values(), outcome), dataset.remarks)
     from ..readers.cells import names_in  # Arrow loads here
     from ..readers.names import together
@@ -104,42 +103,45 @@ def dictionary_of(
     entries = []
     for name in tables[0].names:
         if name in features:
-            entries.append(_with_gap_words(features[name], dataset, tables))
+            entries.append(_add_missing_markers(features[name], dataset, tables))
         elif all(name in table.names for table in tables):
-            found = together([names_in(table.cells(name), spec.gaps(name)) for table in tables])
-            entry = _names(name, roles.get(name, "dropped"), found.codes, found.texts, by_site)
-            entries.append(_with_remarks(entry, spec))
+            cell_names = together(
+                [names_in(table.cells(name), spec.gaps(name)) for table in tables]
+            )
+            entry = _describe_names(
+                name, roles.get(name, "dropped"), cell_names.codes, cell_names.texts, by_site
+            )
+            entries.append(_add_remarks(entry, spec))
     return Dictionary(tuple(entries), dataset.remarks)
 
 
-def _feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> ColumnSummary:
+def _describe_feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> ColumnSummary:
     """Describe a column that is learned from."""
     name = dataset.feature_names[index]
     column = dataset.measurements[:, index].astype(np.float64) / dataset.pixel_max
     if index in dataset.categories:
         texts = dataset.categories[index]
         codes = np.where(np.isnan(column), -1, column).astype(np.int64)
-        entry = _names(name, "feature", codes, texts, by_site)
+        entry = _describe_names(name, "feature", codes, texts, by_site)
         remarks = (
             *of_categories(codes, texts, dataset.labels),
             *of_sites({site: values.names for site, values in entry.sites.items()}),
         )
         return replace(entry, kind="categories", remarks=remarks)
-    sites = {site: _numbers(column[rows]) for site, rows in by_site.items()}
+    sites = {site: _describe_numbers(column[rows]) for site, rows in by_site.items()}
     medians = {site: values.median for site, values in sites.items()}
     return ColumnSummary(
         name=name,
         role="feature",
         kind="numbers",
         distinct=len(np.unique(column[~np.isnan(column)])),
-        values=_numbers(column),
+        values=_describe_numbers(column),
         sites=sites,
         remarks=tuple(of_numbers(name, column, dataset.labels, medians)),
     )
 
 
-def _numbers(column: Measurements) -> ValueSummary:
-    """Describe numbers."""
+def _describe_numbers(column: Measurements) -> ValueSummary:
     present = column[~np.isnan(column)]
     gaps = len(column) - len(present)
     if not len(present):
@@ -147,7 +149,7 @@ def _numbers(column: Measurements) -> ValueSummary:
     return ValueSummary(gaps, float(present.min()), float(np.median(present)), float(present.max()))
 
 
-def _names(
+def _describe_names(
     name: str, role: Role, codes: Labels, texts: Sequence[str], by_site: Mapping[str, Rows]
 ) -> ColumnSummary:
     """Describe names, given as indices; one below 0 is a missing one."""
@@ -165,7 +167,7 @@ def _names(
     return ColumnSummary(name, role, "names", len(texts), counted(codes), sites=sites)
 
 
-def _with_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
+def _add_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
     """Add the remarks on sites and outcome, such as which values count as positive."""
     if entry.role == "site" and not spec.merge:
         return replace(entry, remarks=tuple(of_site_names(list(entry.values.names))))
@@ -179,11 +181,11 @@ def _with_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
         for which, sign in (("positive", True), ("negative", False))
     }
     by_site = {site: values.names for site, values in entry.sites.items()}
-    said = "; ".join(f"{which}: {names}" for which, names in classes.items())
-    return replace(entry, remarks=(said, *of_sites(by_site)))
+    listing = "; ".join(f"{which}: {names}" for which, names in classes.items())
+    return replace(entry, remarks=(listing, *of_sites(by_site)))
 
 
-def _with_gap_words(
+def _add_missing_markers(
     entry: ColumnSummary, dataset: Dataset, tables: "Sequence[Table]"
 ) -> ColumnSummary:
     """Add the markers of a feature's missing values, with their counts."""

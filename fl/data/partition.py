@@ -58,7 +58,7 @@ def parts_of(
     units: Rows,
     hospital_count: int,
     partition: Partition,
-    generator: np.random.Generator,
+    rng: np.random.Generator,
 ) -> list[Rows]:
     """Divide patients over the hospitals, at least `SAMPLES_MIN` to each.
 
@@ -68,61 +68,61 @@ def parts_of(
         units: The patients that are divided.
         hospital_count: How many parts to make.
         partition: How.
-        generator: The only randomness.
+        rng: The only randomness.
     """
     match partition:
         case Iid():
-            return np.array_split(generator.permutation(units), hospital_count)
+            return np.array_split(rng.permutation(units), hospital_count)
         case Dirichlet(alpha):
-            drawn = _by_class(labels, units, hospital_count, alpha, generator)
-            return balanced(drawn, generator)
+            drawn = _partition_by_class(labels, units, hospital_count, alpha, rng)
+            return balanced(drawn, rng)
         case Quantity(alpha):
-            return balanced(_cut(units, hospital_count, alpha, generator), generator)
+            return balanced(_cut(units, hospital_count, alpha, rng), rng)
         case BySite(wards):
             of_sites = (units[sites[units] == site] for site in np.unique(sites))
             return [
                 ward
                 for of_site in of_sites
-                for ward in np.array_split(generator.permutation(of_site), wards)
+                for ward in np.array_split(rng.permutation(of_site), wards)
             ]
 
 
-def _by_class(
+def _partition_by_class(
     labels: Labels,
     units: Rows,
     hospital_count: int,
     alpha: float,
-    generator: np.random.Generator,
+    rng: np.random.Generator,
 ) -> list[Rows]:
     """Draw a Dirichlet partition, class by class."""
     pieces: list[list[Rows]] = [[] for _ in range(hospital_count)]
     for label in np.unique(labels[units]):
-        chunks = _cut(units[labels[units] == label], hospital_count, alpha, generator)
+        chunks = _cut(units[labels[units] == label], hospital_count, alpha, rng)
         for piece, chunk in zip(pieces, chunks, strict=True):
             piece.append(chunk)
     return [np.concatenate(piece) for piece in pieces]
 
 
-def _cut(units: Rows, count: int, alpha: float, generator: np.random.Generator) -> list[Rows]:
+def _cut(units: Rows, count: int, alpha: float, rng: np.random.Generator) -> list[Rows]:
     """Cut patients in random order into parts whose proportions are drawn."""
-    shuffled = generator.permutation(units)
-    proportions = generator.dirichlet(np.full(count, alpha))
+    shuffled = rng.permutation(units)
+    proportions = rng.dirichlet(np.full(count, alpha))
     cuts = np.floor(np.cumsum(proportions[:-1]) * len(shuffled)).astype(np.int64)
     return np.split(shuffled, cuts)
 
 
-def balanced(parts: list[Rows], generator: np.random.Generator) -> list[Rows]:
+def balanced(parts: list[Rows], rng: np.random.Generator) -> list[Rows]:
     """Give to each part that has fewer than `SAMPLES_MIN`, one by one, one of the largest.
 
     There are enough for all, so the largest always has one to spare. It is drawn at random: the
     largest keeps its proportions of classes on average.
     """
-    held = [part.tolist() for part in parts]
+    members = [part.tolist() for part in parts]
     sizes = np.array([len(part) for part in parts])
     for receiver in np.flatnonzero(sizes < SAMPLES_MIN):
         while sizes[receiver] < SAMPLES_MIN:
             giver = int(np.argmax(sizes))
-            held[receiver].append(held[giver].pop(int(generator.integers(sizes[giver]))))
+            members[receiver].append(members[giver].pop(int(rng.integers(sizes[giver]))))
             sizes[receiver] += 1
             sizes[giver] -= 1
-    return [np.array(part, dtype=np.int64) for part in held]
+    return [np.array(part, dtype=np.int64) for part in members]

@@ -24,7 +24,7 @@ class PatientGroups(NamedTuple):
     labels: Labels
     """The class of each patient: the last of their classes."""
     sites: Labels
-    """Where he was."""
+    """The index of each patient's site."""
     reserved: Labels
     """The set for which the file reserves each patient."""
 
@@ -39,8 +39,8 @@ def units_of(dataset: Dataset) -> PatientGroups:
     labels, sites, reserved = (np.zeros(count, dtype=np.int64) for _ in range(3))
     np.maximum.at(labels, of_rows, dataset.labels)
     np.maximum.at(sites, of_rows, none if dataset.sites is None else dataset.sites)
-    kept = none if dataset.reserved is None else dataset.reserved.astype(np.int64)
-    np.maximum.at(reserved, of_rows, kept)
+    row_reserved = none if dataset.reserved is None else dataset.reserved.astype(np.int64)
+    np.maximum.at(reserved, of_rows, row_reserved)
     return PatientGroups(of_rows, labels, sites, reserved)
 
 
@@ -50,12 +50,12 @@ def repeats(dataset: Dataset) -> Rows:
     Its own where equal rows are common: then they are other patients of whom little was measured.
     """
     count = len(dataset)
-    found = np.arange(count, dtype=np.int64)
+    first_equal = np.arange(count, dtype=np.int64)
     # Equal rows have equal sums. Only those whose sum another row has are compared in full.
-    _, of_sums, counts = np.unique(_sums(dataset), return_inverse=True, return_counts=True)
+    _, of_sums, counts = np.unique(_hash_rows(dataset), return_inverse=True, return_counts=True)
     suspect = np.flatnonzero(counts[of_sums] > 1)
     if not len(suspect):
-        return found
+        return first_equal
     sites = np.zeros(count, np.int64) if dataset.sites is None else dataset.sites
     parts = (dataset.measurements[suspect], dataset.labels[suspect, None], sites[suspect, None])
     cells = np.hstack([np.ascontiguousarray(part).view(np.uint8) for part in parts])
@@ -64,17 +64,17 @@ def repeats(dataset: Dataset) -> Rows:
         whole, return_index=True, return_inverse=True, return_counts=True
     )
     if (counts[inverse] > 1).sum() / count > REPEATS_MAX:
-        return found
-    found[suspect] = suspect[first[inverse]]
-    return found
+        return first_equal
+    first_equal[suspect] = suspect[first[inverse]]
+    return first_equal
 
 
-def _sums(dataset: Dataset) -> npt.NDArray[np.uint64]:
+def _hash_rows(dataset: Dataset) -> npt.NDArray[np.uint64]:
     """Return a sum of each row's bits, weighted by chance: uint64[n]."""
     rows = dataset.measurements
     words = np.dtype(f"u{rows.dtype.itemsize}")
-    chance = np.random.default_rng(0)
-    weights = chance.integers(0, 2**64, rows.shape[1], dtype=np.uint64)
+    rng = np.random.default_rng(0)
+    weights = rng.integers(0, 2**64, rows.shape[1], dtype=np.uint64)
     size = max(1, BLOCK_BYTES // (8 * max(1, rows.shape[1])))
     blocks = [
         np.ascontiguousarray(rows[start : start + size]).view(words).astype(np.uint64) @ weights

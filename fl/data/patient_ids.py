@@ -57,8 +57,10 @@ def ids_in_list(file: Path, header: str | None) -> Iterator[tuple[int, str]]:
     except DataError:
         raise DataError(f"{file}: expected one id per line; save it as UTF-8 text") from None
     try:
-        found = None if header is None else _header_in(lines, header)
-        entries = _plain_entries(lines) if found is None else list(_column(file, lines, *found))
+        layout = None if header is None else _find_header(lines, header)
+        entries = (
+            _plain_entries(lines) if layout is None else list(_read_column(file, lines, *layout))
+        )
     except csv.Error:
         raise DataError(f"{file}: a quotation mark is misplaced, or a cell is too long") from None
     return ((number, canonical_id(entry)) for number, entry in entries if formed(entry))
@@ -68,7 +70,7 @@ def _plain_entries(lines: Sequence[str]) -> list[tuple[int, str]]:
     return list(enumerate((line.strip().rstrip(",;").strip('"') for line in lines), 1))
 
 
-def _header_in(lines: Sequence[str], header: str) -> tuple[int, str, int] | None:
+def _find_header(lines: Sequence[str], header: str) -> tuple[int, str, int] | None:
     """The number of the line that names the column of ids, its separator, and the column."""
     for number, line in enumerate(lines[:_TITLE_LINES_MAX], 1):
         for separator in sorted(_SEPARATORS, key=line.count, reverse=True):
@@ -78,7 +80,7 @@ def _header_in(lines: Sequence[str], header: str) -> tuple[int, str, int] | None
     return None
 
 
-def _column(
+def _read_column(
     file: Path, lines: Sequence[str], start: int, separator: str, column: int
 ) -> Iterator[tuple[int, str]]:
     """A row that cannot be understood is an error: to skip it would ignore a withdrawal."""

@@ -41,7 +41,6 @@ class Preparation:
 
 
 BY_G: Final = Preparation()
-"""The default preparation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +49,7 @@ class _Column:
 
     name: str
     index: int
-    """The column."""
+    """The index of the source column."""
     category: int | None = None
     """The category that it is 1 for; 0 for all others."""
     instead: float | None = None
@@ -90,7 +89,7 @@ class Fitted:
 
     def features(self, rows: Rows) -> Features:
         """Return the features of some rows, float32[k, d']."""
-        found = np.empty((len(rows), len(self.names)), dtype=np.float32)
+        matrix = np.empty((len(rows), len(self.names)), dtype=np.float32)
         start = 0
         for block in self.blocks(rows):
             if self.scale is not None:
@@ -98,9 +97,9 @@ class Fitted:
                 with np.errstate(over="ignore"):
                     scaled = (block - mean) / deviation
                 block = np.clip(scaled, -DEVIATIONS_MAX, DEVIATIONS_MAX)
-            found[start : start + len(block)] = block
+            matrix[start : start + len(block)] = block
             start += len(block)
-        return found
+        return matrix
 
     def blocks(self, rows: Rows) -> Iterator[Measurements]:
         """Yield the features of some rows before they are scaled, float64[b, d'], few at a time."""
@@ -112,12 +111,12 @@ class Fitted:
             yield values
 
 
-def fitted(dataset: Dataset, seen: Sequence[Rows], how: Preparation) -> Fitted:
+def fitted(dataset: Dataset, fit_rows: Sequence[Rows], how: Preparation) -> Fitted:
     """Return how the features of a data set are made ready.
 
     Args:
         dataset: The rows, as measured.
-        seen: The rows that the parameters may depend on: those of G, or of each hospital.
+        fit_rows: The rows that the parameters may depend on: those of G, or of each hospital.
         how: The preparation.
 
     Raises:
@@ -125,17 +124,19 @@ def fitted(dataset: Dataset, seen: Sequence[Rows], how: Preparation) -> Fitted:
     """
     values = dataset.measurements
     complete = values.dtype.kind != "f" or not np.isnan(values).any()
-    columns = None if complete and not dataset.categories else _columns(dataset, seen, how)
-    found = Fitted(dataset, columns)
-    return replace(found, scale=_scale(found, seen)) if how.scale else found
+    columns = None if complete and not dataset.categories else _fit_columns(dataset, fit_rows, how)
+    unscaled = Fitted(dataset, columns)
+    return replace(unscaled, scale=_fit_scale(unscaled, fit_rows)) if how.scale else unscaled
 
 
-def _columns(dataset: Dataset, seen: Sequence[Rows], how: Preparation) -> tuple[_Column, ...]:
+def _fit_columns(
+    dataset: Dataset, fit_rows: Sequence[Rows], how: Preparation
+) -> tuple[_Column, ...]:
     """Return the features that are made of the columns: of one with gaps or categories, several."""
     columns: list[_Column] = []
     for index, name in enumerate(dataset.feature_names):
         values = dataset.measurements[:, index]
-        if all(np.isnan(values[rows]).all() for rows in seen):
+        if all(np.isnan(values[rows]).all() for rows in fit_rows):
             where = "G" if how.fit == "global" else "any training set"
             raise DataError(
                 f"{dataset.name}: column {name!r} has no value in {where}; drop it under "
@@ -143,45 +144,45 @@ def _columns(dataset: Dataset, seen: Sequence[Rows], how: Preparation) -> tuple[
             )
         if index in dataset.categories:
             # One for each category that was seen; of a new or missing one all are 0.
-            known = np.unique(np.concatenate([values[rows] for rows in seen]))
+            present = np.unique(np.concatenate([values[rows] for rows in fit_rows]))
             columns += [
                 _Column(f"{name}={dataset.categories[index][int(code)]}", index, category=int(code))
-                for code in known[~np.isnan(known)]
+                for code in present[~np.isnan(present)]
             ]
         else:
-            columns += _of_numbers(name, index, values, seen, how)
+            columns += _fit_numeric(name, index, values, fit_rows, how)
     return tuple(columns)
 
 
-def _of_numbers(
-    name: str, index: int, values: Measurements, seen: Sequence[Rows], how: Preparation
+def _fit_numeric(
+    name: str, index: int, values: Measurements, fit_rows: Sequence[Rows], how: Preparation
 ) -> list[_Column]:
     """The column with its gaps filled; a second one says where they were, if that was seen."""
     missing = np.isnan(values)
     if not missing.any():
         return [_Column(name, index)]
     if how.impute == "median":
-        (rows,) = seen
+        (rows,) = fit_rows
         instead = float(np.nanmedian(values[rows]))
     else:
-        count = sum(int((~missing[rows]).sum()) for rows in seen)
-        instead = sum(float(np.nansum(values[rows])) for rows in seen) / count
+        count = sum(int((~missing[rows]).sum()) for rows in fit_rows)
+        instead = sum(float(np.nansum(values[rows])) for rows in fit_rows) / count
     filled = _Column(name, index, instead=instead)
-    if how.indicators and any(missing[rows].any() for rows in seen):
+    if how.indicators and any(missing[rows].any() for rows in fit_rows):
         return [filled, _Column(f"{name} missing", index, says_missing=True)]
     return [filled]
 
 
-def _scale(found: Fitted, seen: Sequence[Rows]) -> tuple[Measurements, Measurements]:
+def _fit_scale(unscaled: Fitted, fit_rows: Sequence[Rows]) -> tuple[Measurements, Measurements]:
     """Return the mean and the deviation of each feature, from sums over what was seen."""
-    count = sum(len(rows) for rows in seen)
-    mean = np.sum([_sum(found.blocks(rows)) for rows in seen], axis=0) / count
+    count = sum(len(rows) for rows in fit_rows)
+    mean = np.sum([_sum(unscaled.blocks(rows)) for rows in fit_rows], axis=0) / count
     squares = np.sum(
-        [_sum((block - mean) ** 2 for block in found.blocks(rows)) for rows in seen], axis=0
+        [_sum((block - mean) ** 2 for block in unscaled.blocks(rows)) for rows in fit_rows], axis=0
     )
     deviation = np.sqrt(squares / count)
     # A constant column: compare values, for the computed deviation may be a rounding error.
-    ends = [(x.min(axis=0), x.max(axis=0)) for rows in seen for x in found.blocks(rows)]
+    ends = [(x.min(axis=0), x.max(axis=0)) for rows in fit_rows for x in unscaled.blocks(rows)]
     least, most = np.min([low for low, _ in ends], axis=0), np.max([top for _, top in ends], axis=0)
     deviation[least == most] = 1.0
     return mean, deviation

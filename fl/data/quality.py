@@ -23,7 +23,7 @@ def image_quality(features: Features) -> float:
     if not np.isfinite(images).all():
         return 0.0
     across = images[:, :-2] - 2 * images[:, 1:-1] + images[:, 2:]
-    found = across[:, :, :-2] - 2 * across[:, :, 1:-1] + across[:, :, 2:]
-    deviation = math.sqrt(math.pi / 2) / 6 * float(np.abs(found).mean())
+    laplacian = across[:, :, :-2] - 2 * across[:, :, 1:-1] + across[:, :, 2:]
+    deviation = math.sqrt(math.pi / 2) / 6 * float(np.abs(laplacian).mean())
     variance = float(images.var(axis=0).mean())
     return max(0.0, 1 - deviation**2 / variance) if variance else 0.0

@@ -26,7 +26,6 @@ class BlockSums:
     """All that reviewers learn of a block."""
 
     row_count: int
-    """Its rows."""
     gap_ppm: int = 0
     """The share of values that were missing."""
     outlier_count: int = 0

@@ -41,25 +41,28 @@ def classes(
         DataError: An outcome is missing, or nothing shows what a value means.
     """
     name, where = spec.label, f"{tables[0].path}, column {spec.label!r}"
-    found = _complete(tables, name, spec, MissingValues((*spec.positive, *spec.negative)))
+    outcomes = _read_required(tables, name, spec, MissingValues((*spec.positive, *spec.negative)))
     if spec.positive:
-        return _positive(where, found, spec)
-    for group in alike([text for text in found.texts if as_number(text) is None]):
-        said = " and ".join(map(shown, group))
-        raise DataError(f"{where}: the classes {said} differ in spelling only; use one spelling")
-    if places is not None:
-        _check_one_form(where, found, places, site_names)
-    found = indexed(where, found)
-    if len(found.texts) < 2:
+        return _binarise(where, outcomes, spec)
+    for group in alike([text for text in outcomes.texts if as_number(text) is None]):
+        spellings = " and ".join(map(shown, group))
         raise DataError(
-            f"{where}: every row has the class {shown(found.texts[0])}; give at least two classes"
+            f"{where}: the classes {spellings} differ in spelling only; use one spelling"
         )
-    if len(found.texts) > CLASS_COUNT_MAX:
+    if places is not None:
+        _check_one_form(where, outcomes, places, site_names)
+    outcomes = indexed(where, outcomes)
+    if len(outcomes.texts) < 2:
         raise DataError(
-            f"{where}: {len(found.texts)} classes, over the limit of {CLASS_COUNT_MAX}; "
+            f"{where}: every row has the class {shown(outcomes.texts[0])}; "
+            "give at least two classes"
+        )
+    if len(outcomes.texts) > CLASS_COUNT_MAX:
+        raise DataError(
+            f"{where}: {len(outcomes.texts)} classes, over the limit of {CLASS_COUNT_MAX}; "
             f"name a column of classes, not of measurements"
         )
-    return found.codes, found.texts
+    return outcomes.codes, outcomes.texts
 
 
 def sites(tables: Mapping[str, Table], spec: TableSpec) -> tuple[Labels | None, tuple[str, ...]]:
@@ -70,17 +73,17 @@ def sites(tables: Mapping[str, Table], spec: TableSpec) -> tuple[Labels | None, 
     """
     merged = {old: new for new, names in spec.merge.items() for old in names}
     if spec.site is not None:
-        found = _complete(list(tables.values()), spec.site, spec, MissingValues(merged))
+        row_sites = _read_required(list(tables.values()), spec.site, spec, MissingValues(merged))
     elif len(tables) > 1:
         lengths = [len(table) for table in tables.values()]
-        found = Names(np.repeat(np.arange(len(tables)), lengths), tuple(tables), ())
+        row_sites = Names(np.repeat(np.arange(len(tables)), lengths), tuple(tables), ())
     else:
         return None, ()
-    unknown = sorted(merged.keys() - set(found.texts))
+    unknown = sorted(merged.keys() - set(row_sites.texts))
     if unknown:
         raise DataError(f"data.merge: there is no site {unknown[0]!r}")
-    found = indexed("the sites", renamed(found, merged))
-    return found.codes, found.texts
+    row_sites = indexed("the sites", renamed(row_sites, merged))
+    return row_sites.codes, row_sites.texts
 
 
 def patients(
@@ -97,33 +100,33 @@ def patients(
     name = spec.patient
     if name is None:
         return None, ()
-    found, count, alone = [], 0, 0
+    per_table, count, alone = [], 0, 0
     for table in tables:
-        codes, unknown = _numbered(table, name, spec.gaps(name))
-        found.append(codes + count)
+        codes, unknown = _number_patients(table, name, spec.gaps(name))
+        per_table.append(codes + count)
         count, alone = count + len(codes), alone + unknown
-    whose = np.concatenate(found)
+    whose = np.concatenate(per_table)
     if places is not None:
         _check_one_site(tables, name, whose, places, site_names)
-    remarks = list(_placeholder(tables, name, whose))
+    remarks = list(_warn_of_placeholder(tables, name, whose))
     if alone:
         remarks.append(f"{alone} rows have no {name!r}; each counts as a separate patient")
     return whose, tuple(remarks)
 
 
-def _placeholder(tables: Sequence[Table], name: str, whose: Labels) -> Iterator[str]:
+def _warn_of_placeholder(tables: Sequence[Table], name: str, whose: Labels) -> Iterator[str]:
     """Remark on an id with far more rows than any other, such as 0 or 99999."""
     counts = np.bincount(whose, minlength=2)
     second, most = np.partition(counts, -2)[-2:]
     if most >= _PLACEHOLDER_FACTOR * second:
-        table, row = _place(tables, int((whose == counts.argmax()).argmax()))
+        table, row = _locate_row(tables, int((whose == counts.argmax()).argmax()))
         yield (
             f"{name}: {shown(text_at(table.cells(name), row))} has {most} rows and no other "
             f"patient more than {second}: if it means unknown, add it to data.missing.where"
         )
 
 
-def _numbered(table: Table, name: str, gaps: MissingValues) -> tuple[Labels, int]:
+def _number_patients(table: Table, name: str, gaps: MissingValues) -> tuple[Labels, int]:
     """Return the patients of one table, less than its length, and how many rows have none."""
     column = table.cells(name)
     numbers = whole_numbers(column)
@@ -149,7 +152,9 @@ def _numbered(table: Table, name: str, gaps: MissingValues) -> tuple[Labels, int
     return codes, int(unknown.sum())
 
 
-def _complete(tables: Sequence[Table], name: str, spec: TableSpec, sure: MissingValues) -> Names:
+def _read_required(
+    tables: Sequence[Table], name: str, spec: TableSpec, sure: MissingValues
+) -> Names:
     """Return the names in a column of which none may be missing.
 
     Args:
@@ -160,15 +165,15 @@ def _complete(tables: Sequence[Table], name: str, spec: TableSpec, sure: Missing
     """
     gaps = spec.gaps(name)
     parts = [names_in(table.cells(name), gaps) for table in tables]
-    found = together(parts)
-    words = any(as_number(text) is None and not is_usual(text) for text in found.texts)
+    names = together(parts)
+    words = any(as_number(text) is None and not is_usual(text) for text in names.texts)
     suspect = [
         text
-        for text in found.texts
-        if is_usual(text) and text not in sure and not (words and may_be_name(text, found.texts))
+        for text in names.texts
+        if is_usual(text) and text not in sure and not (words and may_be_name(text, names.texts))
     ]
-    if not suspect and not found.missing:
-        return found
+    if not suspect and not names.missing:
+        return names
     for table, part in zip(tables, parts, strict=True):
         chosen = [-1, *(part.texts.index(text) for text in suspect if text in part.texts)]
         rows = np.flatnonzero(np.isin(part.codes, chosen))
@@ -185,22 +190,22 @@ def _complete(tables: Sequence[Table], name: str, spec: TableSpec, sure: Missing
     raise AssertionError(name)
 
 
-def _positive(where: str, found: Names, spec: TableSpec) -> tuple[Labels, tuple[str, ...]]:
+def _binarise(where: str, outcomes: Names, spec: TableSpec) -> tuple[Labels, tuple[str, ...]]:
     """Return 1 for the classes that are declared to be positive, and 0 for those that are not."""
     positive, negative = MissingValues(spec.positive), MissingValues(spec.negative)
-    of_texts = np.array([text in positive for text in found.texts])
-    labels = of_texts[found.codes].astype(np.int64)
+    of_texts = np.array([text in positive for text in outcomes.texts])
+    labels = of_texts[outcomes.codes].astype(np.int64)
     if labels.all() or not labels.any():
         which = "every row" if labels.all() else "no row"
         raise DataError(f"{where}: {which} is positive; correct data.label.positive")
-    others = {text: count for text, count in found.counts().items() if text not in positive}
+    others = {text: count for text, count in outcomes.counts().items() if text not in positive}
     unclear = {text: count for text, count in others.items() if text not in negative}
-    sure = not spec.negative and (len(others) == 1 or _are_degrees(found.texts, positive))
+    sure = not spec.negative and (len(others) == 1 or _are_degrees(outcomes.texts, positive))
     if unclear and not sure:
         first = list(unclear.items())[:12]
-        said = ", ".join(f"{shown(text)} ({count} rows)" for text, count in first)
+        listing = ", ".join(f"{shown(text)} ({count} rows)" for text, count in first)
         raise DataError(
-            f"{where}: {said}: neither positive nor negative; list negative classes under "
+            f"{where}: {listing}: neither positive nor negative; list negative classes under "
             f"data.label.negative, and unknown outcomes under data.missing.values"
         )
     return labels, ("negative", "positive")
@@ -217,9 +222,9 @@ def _are_degrees(texts: Sequence[str], positive: MissingValues) -> bool:
     return chosen == sorted(chosen)
 
 
-def _check_one_form(where: str, found: Names, places: Labels, site_names: Sequence[str]) -> None:
+def _check_one_form(where: str, outcomes: Names, places: Labels, site_names: Sequence[str]) -> None:
     """Refuse classes that are numbers at one site and words at another."""
-    words = np.array([as_number(text) is None for text in found.texts])[found.codes]
+    words = np.array([as_number(text) is None for text in outcomes.texts])[outcomes.codes]
     kinds: dict[bool, str] = {}
     for number, site in enumerate(site_names):
         there = words[places == number]
@@ -241,7 +246,7 @@ def _check_one_site(
     _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
     before = first[of_rows]
     for row in np.flatnonzero(places != places[before])[:1].tolist():
-        lines = [_place(tables, each) for each in (int(before[row]), row)]
+        lines = [_locate_row(tables, each) for each in (int(before[row]), row)]
         (table, one), (second, other) = lines
         text = text_at(table.cells(name), one)
         raise DataError(
@@ -252,7 +257,7 @@ def _check_one_site(
         )
 
 
-def _place(tables: Sequence[Table], row: int) -> tuple[Table, int]:
+def _locate_row(tables: Sequence[Table], row: int) -> tuple[Table, int]:
     """Return the table of a row, and its number there."""
     for table in tables:
         if row < len(table):

@@ -54,15 +54,15 @@ SCANNERS: Final = {
 
 def scanners(of_each: int = OF_EACH, seed: int = _SEED) -> Dataset:
     """Return the images, one scanner after the other; each scanner is a site."""
-    generator = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     images, labels = [], []
     for scanner in SCANNERS.values():
-        sick = generator.permutation(of_each) % 2
-        tissue = _filtered(generator.normal(size=(of_each, SIDE, SIDE)), np.sqrt(_spectrum()))
-        places = generator.integers(_MARGIN, SIDE - _MARGIN, size=(of_each, 2))
-        seen = tissue + sick[:, None, None] * np.stack([_lesion(*place) for place in places])
-        noise = scanner.noise * generator.normal(size=seen.shape)
-        images.append(scanner.gain * seen + scanner.bias + noise)
+        sick = rng.permutation(of_each) % 2
+        tissue = _filter(rng.normal(size=(of_each, SIDE, SIDE)), np.sqrt(_spectrum()))
+        places = rng.integers(_MARGIN, SIDE - _MARGIN, size=(of_each, 2))
+        clean = tissue + sick[:, None, None] * np.stack([_lesion(*place) for place in places])
+        noise = scanner.noise * rng.normal(size=clean.shape)
+        images.append(scanner.gain * clean + scanner.bias + noise)
         labels.append(sick)
     return Dataset(
         "scanners",
@@ -81,17 +81,17 @@ def centred(count: int = CENTRED, seed: int = _SEED) -> Dataset:
 
     A linear model finds them: for questions that take many runs.
     """
-    generator = np.random.default_rng(seed)
-    sick = generator.permutation(count) % 2
+    rng = np.random.default_rng(seed)
+    sick = rng.permutation(count) % 2
     smooth = _spectrum() / np.sqrt((_spectrum() ** 2).mean())
-    tissue = _filtered(generator.normal(size=(count, SIDE, SIDE)), smooth)
+    tissue = _filter(rng.normal(size=(count, SIDE, SIDE)), smooth)
     middle, inside = SIDE // 2, slice((SIDE - _SMALL) // 2, (SIDE + _SMALL) // 2)
-    seen = (tissue + _FAINT * sick[:, None, None] * _lesion(middle, middle))[:, inside, inside]
-    seen += SCANNERS["north"].noise * generator.normal(size=seen.shape)
+    images = (tissue + _FAINT * sick[:, None, None] * _lesion(middle, middle))[:, inside, inside]
+    images += SCANNERS["north"].noise * rng.normal(size=images.shape)
     names = tuple(f"pixel-{number}" for number in range(_SMALL**2))
     return Dataset(
         "centred-lesions",
-        seen.reshape(count, -1),
+        images.reshape(count, -1),
         sick.astype(np.int64),
         names,
         ("healthy", "lesion"),
@@ -105,17 +105,17 @@ def low_dose(seed: int = _SEED) -> Dataset:
     White noise dominates. A linear model is therefore optimal and quick to train, but needs more
     images than one hospital has.
     """
-    generator = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     sites = np.repeat(np.arange(len(SCANNERS)), _LOW_DOSE_OF_EACH)
-    sick = generator.permutation(len(sites)) % 2
+    sick = rng.permutation(len(sites)) % 2
     inside = slice((SIDE - _LOW_DOSE_SIDE) // 2, (SIDE + _LOW_DOSE_SIDE) // 2)
     spot = _lesion(SIDE // 2, SIDE // 2)[inside, inside].ravel()
     spot *= _LOW_DOSE_SEPARATION / np.linalg.norm(spot)
-    seen = generator.normal(size=(len(sites), len(spot))) + (sick[:, None] - 0.5) * spot
+    images = rng.normal(size=(len(sites), len(spot))) + (sick[:, None] - 0.5) * spot
     gains = np.array([each.gain for each in SCANNERS.values()])
     return Dataset(
         "low-dose",
-        gains[sites, None] * seen,
+        gains[sites, None] * images,
         sick.astype(np.int64),
         tuple(f"pixel-{number}" for number in range(len(spot))),
         ("healthy", "lesion"),
@@ -131,14 +131,16 @@ def lesion_odds(images: Measurements, scanner: Scanner) -> npt.NDArray[np.float6
     Above 0 a lesion is likelier, as half of the patients have one.
     """
     background = scanner.gain**2 * _spectrum() + scanner.noise**2
-    wanted = scanner.gain * np.fft.fft2(_lesion(0, 0))
-    energy = float((np.abs(wanted) ** 2 / background).sum()) / SIDE**2
-    seen = images.reshape(-1, SIDE, SIDE) - scanner.bias
-    matched = _filtered(seen, np.conj(wanted) / background) - energy / 2
+    template = scanner.gain * np.fft.fft2(_lesion(0, 0))
+    energy = float((np.abs(template) ** 2 / background).sum()) / SIDE**2
+    unbiased = images.reshape(-1, SIDE, SIDE) - scanner.bias
+    matched = _filter(unbiased, np.conj(template) / background) - energy / 2
     inside = slice(_MARGIN, SIDE - _MARGIN)
-    places = matched[:, inside, inside].reshape(len(seen), -1)
-    found: npt.NDArray[np.float64] = np.logaddexp.reduce(places, axis=1) - np.log(places.shape[1])
-    return found
+    places = matched[:, inside, inside].reshape(len(unbiased), -1)
+    log_odds: npt.NDArray[np.float64] = np.logaddexp.reduce(places, axis=1) - np.log(
+        places.shape[1]
+    )
+    return log_odds
 
 
 def _spectrum() -> Measurements:
@@ -159,11 +161,11 @@ def _lesion(row: int, column: int) -> Measurements:
 
 def _distance(place: int) -> Measurements:
     around = np.abs(np.arange(SIDE) - place)
-    found: Measurements = np.minimum(around, SIDE - around).astype(np.float64)
-    return found
+    distances: Measurements = np.minimum(around, SIDE - around).astype(np.float64)
+    return distances
 
 
-def _filtered(images: Measurements, response: npt.NDArray[Any]) -> Measurements:
+def _filter(images: Measurements, response: npt.NDArray[Any]) -> Measurements:
     """Multiply the Fourier transform of each image."""
-    found: Measurements = np.fft.ifft2(np.fft.fft2(images) * response).real
-    return found
+    filtered: Measurements = np.fft.ifft2(np.fft.fft2(images) * response).real
+    return filtered

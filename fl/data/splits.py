@@ -47,9 +47,8 @@ class HospitalRows(NamedTuple):
     """The rows of one hospital."""
 
     train: Rows
-    """Its training rows."""
     local: Rows
-    """Its L."""
+    """The rows of its local validation set, L."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -57,11 +56,11 @@ class Division:
     """Each row in exactly one set, in the order of the data set."""
 
     global_rows: Rows
-    """G."""
+    """The rows of the global validation set, G."""
     test_rows: Rows
-    """T."""
+    """The rows of the test set, T."""
     root_rows: Rows
-    """The root."""
+    """The rows of the root set of FLTrust."""
     hospitals: tuple[HospitalRows, ...]
     """One entry per hospital."""
 
@@ -94,18 +93,18 @@ def divide(
     """
     _check(hospital_count, partition, fractions)
     check_rows(dataset, hospital_count, partition, fractions)
-    generator = np.random.Generator(np.random.PCG64(seed))
+    rng = np.random.Generator(np.random.PCG64(seed))
     units = units_of(dataset)
     rest = np.arange(len(units.labels), dtype=np.int64)
     drawn = []
     for kept_for, ppm in _public(fractions):
-        chosen, rest = _public_set(units, rest, kept_for, ppm, generator)
+        chosen, rest = _draw_public_set(units, rest, kept_for, ppm, rng)
         drawn.append(rows_of(units, chosen))
     hospitals = []
-    parts = parts_of(units.labels, units.sites, rest, hospital_count, partition, generator)
+    parts = parts_of(units.labels, units.sites, rest, hospital_count, partition, rng)
     for part in parts:
         count = max(LOCAL_SAMPLES_MIN, len(part) * fractions.local_ppm // _MILLION)
-        local, train = _stratified(units, part, count, generator)
+        local, train = _draw_stratified(units, part, count, rng)
         hospitals.append(HospitalRows(rows_of(units, train), rows_of(units, local)))
     in_global, in_test, in_root = drawn
     return Division(in_global, in_test, in_root, tuple(hospitals))
@@ -123,14 +122,14 @@ def check_apart(dataset: Dataset, division: Division) -> None:
     whose, what = dataset.patients, "patient"
     if whose is None:
         whose, what = repeats(dataset), "the repeated row"
-    for of_rows, said in ((rows, ""), (whose[rows], f"{what} of ")):
+    for of_rows, prefix in ((rows, ""), (whose[rows], f"{what} of ")):
         _, first, same = np.unique(of_rows, return_index=True, return_inverse=True)
         before = first[same]
-        twice = (sets != sets[before]) if said else (before != np.arange(len(rows)))
+        twice = (sets != sets[before]) if prefix else (before != np.arange(len(rows)))
         for at in np.flatnonzero(twice)[:1].tolist():
-            row = int(np.flatnonzero(whose == of_rows[at])[0]) if said else int(rows[at])
+            row = int(np.flatnonzero(whose == of_rows[at])[0]) if prefix else int(rows[at])
             raise LeakError(
-                f"{dataset.name}: {said}row {row + 1} appears in both {names[sets[before[at]]]} "
+                f"{dataset.name}: {prefix}row {row + 1} appears in both {names[sets[before[at]]]} "
                 f"and {names[sets[at]]}"
             )
 
@@ -145,14 +144,14 @@ def check_rows(
     """
     units = units_of(dataset)
     count = len(units.labels)
-    left = _table(units, np.arange(count))
+    left = _count_strata(units, np.arange(count))
     for (kept_for, ppm), name in zip(_public(fractions), ("global_ppm", "test_ppm"), strict=False):
-        kept = np.flatnonzero(units.reserved == kept_for)
-        wanted = count * ppm // _MILLION
-        taken = _table(units, kept) if len(kept) else _quotas(left, wanted)
-        if kept_for == FOR_G or wanted or len(kept):
-            _check_classes(dataset, name, taken.sum(axis=1))
-        left = left - taken
+        reserved = np.flatnonzero(units.reserved == kept_for)
+        set_size = count * ppm // _MILLION
+        drawn = _count_strata(units, reserved) if len(reserved) else _quotas(left, set_size)
+        if kept_for == FOR_G or set_size or len(reserved):
+            _check_classes(dataset, name, drawn.sum(axis=1))
+        left = left - drawn
     rest = int(left.sum()) - count * fractions.root_ppm // _MILLION
     if isinstance(partition, BySite):
         _check_sites(dataset, hospital_count, partition.wards, left.sum(axis=0))
@@ -238,55 +237,55 @@ def _public(fractions: Fractions) -> tuple[tuple[int, int], ...]:
     return (FOR_G, fractions.global_ppm), (FOR_T, fractions.test_ppm), (-1, fractions.root_ppm)
 
 
-def _public_set(
+def _draw_public_set(
     units: PatientGroups,
     rest: Rows,
     kept_for: int,
     ppm: int,
-    generator: np.random.Generator,
+    rng: np.random.Generator,
 ) -> tuple[Rows, Rows]:
     """Draw one of the sets that are no hospital's; return the drawn and the others."""
-    kept = units.reserved[rest] == kept_for
-    if kept.any():
-        return rest[kept], rest[~kept]
+    is_reserved = units.reserved[rest] == kept_for
+    if is_reserved.any():
+        return rest[is_reserved], rest[~is_reserved]
     free = rest[units.reserved[rest] == 0]
     count = len(units.labels) * ppm // _MILLION
     if not count:
         return rest[:0], rest
-    chosen, _ = _stratified(units, free, count, generator)
+    chosen, _ = _draw_stratified(units, free, count, rng)
     return chosen, np.setdiff1d(rest, chosen)
 
 
-def _stratified(
-    units: PatientGroups, given: Rows, count: int, generator: np.random.Generator
+def _draw_stratified(
+    units: PatientGroups, pool: Rows, count: int, rng: np.random.Generator
 ) -> tuple[Rows, Rows]:
     """Draw `count` patients in the proportions of classes and sites; return them and the others.
 
     Both come back in the order of the data set, so that a set of rows has one digest.
     """
-    drawn = [given[:0]]
-    for (label, site), quota in np.ndenumerate(_quotas(_table(units, given), count)):
-        alike = given[(units.labels[given] == label) & (units.sites[given] == site)]
+    drawn = [pool[:0]]
+    for (label, site), quota in np.ndenumerate(_quotas(_count_strata(units, pool), count)):
+        alike = pool[(units.labels[pool] == label) & (units.sites[pool] == site)]
         if len(alike):
-            drawn.append(generator.permutation(alike)[:quota])
+            drawn.append(rng.permutation(alike)[:quota])
     chosen = np.sort(np.concatenate(drawn))
-    return chosen, np.setdiff1d(given, chosen)
+    return chosen, np.setdiff1d(pool, chosen)
 
 
-def _table(units: PatientGroups, given: Rows) -> Labels:
+def _count_strata(units: PatientGroups, patients: Rows) -> Labels:
     """Count patients by class and site."""
     counts = np.zeros((units.labels.max() + 1, units.sites.max() + 1), dtype=np.int64)
-    np.add.at(counts, (units.labels[given], units.sites[given]), 1)
+    np.add.at(counts, (units.labels[patients], units.sites[patients]), 1)
     return counts
 
 
 def _quotas(table: Labels, count: int) -> Labels:
     """How many of each class and site are drawn: the classes first, so that none is left out."""
-    of_classes = _remainders(table.sum(axis=1), count)
-    return np.stack([_remainders(*each) for each in zip(table, of_classes.tolist(), strict=True)])
+    of_classes = _apportion(table.sum(axis=1), count)
+    return np.stack([_apportion(*each) for each in zip(table, of_classes.tolist(), strict=True)])
 
 
-def _remainders(sizes: Labels, count: int) -> Labels:
+def _apportion(sizes: Labels, count: int) -> Labels:
     """Share out a count in proportion to sizes: largest remainders, in integers.
 
     The shares sum to `count` and never exceed a size.

@@ -20,14 +20,14 @@ _ECHO: Final = 0.2
 
 def zkfl_pq() -> Dataset:
     """Return the samples in the order of the source."""
-    generator = np.random.default_rng(_SEED)
+    rng = np.random.default_rng(_SEED)
     of_each = _ROWS // _CLASSES
     parts = []
     for label in range(_CLASSES):
-        centre = generator.normal(0, 0.5, _COLUMNS)
+        centre = rng.normal(0, 0.5, _COLUMNS)
         centre[: _COLUMNS // _CLASSES * (label + 1)] += 0.3 * (label + 1)
-        parts.append(_echoing(generator.normal(centre, 0.3, (of_each, _COLUMNS))))
-    order = generator.permutation(_ROWS)
+        parts.append(_echoing(rng.normal(centre, 0.3, (of_each, _COLUMNS))))
+    order = rng.permutation(_ROWS)
     return Dataset(
         "zkfl-pq",
         np.concatenate(parts)[order],

@@ -17,9 +17,9 @@ SEED: Final = 1989
 
 def dose_planning() -> Dataset:
     """Return 800 patients before their first week."""
-    chance = np.random.default_rng(SEED)
-    markers = np.clip(chance.normal(size=(2, PATIENTS)), -2, 2)
-    cells = chance.uniform(0.5, 0.9, PATIENTS)
+    rng = np.random.default_rng(SEED)
+    markers = np.clip(rng.normal(size=(2, PATIENTS)), -2, 2)
+    cells = rng.uniform(0.5, 0.9, PATIENTS)
     rows = np.stack([cells, *markers, np.zeros(PATIENTS), np.ones(PATIENTS)], axis=1)
     treatment, returns = DosePlanning(rows), np.zeros((len(DOSES_GY), PATIENTS))
     for dose, total in enumerate(returns):

@@ -31,11 +31,11 @@ REPEATS: Final = 8
 def mean_return(weights: Weights, patients: Samples) -> float:
     """The mean return of the patients under the policy's preferred doses, from 0 to 1."""
     treatment = DosePlanning(patients.features)
-    seen, _ = treatment.reset()
+    observation, _ = treatment.reset()
     total = np.zeros(len(patients))
     for _ in range(WEEKS):
-        chosen = logits(weights, torch.from_numpy(seen.astype(np.float32))).argmax(dim=1)
-        seen, rewards, *_ = treatment.step(chosen.numpy())
+        chosen = logits(weights, torch.from_numpy(observation.astype(np.float32))).argmax(dim=1)
+        observation, rewards, *_ = treatment.step(chosen.numpy())
         total += rewards
     return float(total.mean())
 
@@ -58,36 +58,38 @@ def improve_policies(
     Returns:
         The weights, float32[S, n_params].
     """
-    chances = [np.random.Generator(np.random.PCG64(int(key))) for key in keys]
-    found = base
+    rngs = [np.random.Generator(np.random.PCG64(int(key))) for key in keys]
+    policies = base
     for _ in range(training.epochs):
-        lessons = [
-            _lesson(unflatten(spec, weights), group, chance)
-            for weights, group, chance in zip(found, patients, chances, strict=True)
+        rollouts = [
+            _roll_out(unflatten(spec, weights), group, rng)
+            for weights, group, rng in zip(policies, patients, rngs, strict=True)
         ]
-        sizes = np.array([len(seen) for seen, _ in lessons], dtype=np.int64)
+        sizes = np.array([len(observations) for observations, _ in rollouts], dtype=np.int64)
         features, targets = (
             torch.nn.utils.rnn.pad_sequence(list(each), batch_first=True)
-            for each in zip(*lessons, strict=True)
+            for each in zip(*rollouts, strict=True)
         )
         step = replace(training, epochs=1, batch_size=int(sizes.max()))
-        found = train_slices(spec, found, StackedSamples(features, targets, sizes), keys, step)
-    return found
+        policies = train_slices(
+            spec, policies, StackedSamples(features, targets, sizes), keys, step
+        )
+    return policies
 
 
-def _lesson(
-    weights: Weights, patients: Samples, chance: np.random.Generator
+def _roll_out(
+    weights: Weights, patients: Samples, rng: np.random.Generator
 ) -> tuple[torch.Tensor, torch.Tensor]:
     """The observations, float32[k, d], and the targets that give the gradient, [k, doses]."""
     treatment = DosePlanning(np.repeat(patients.features, REPEATS, axis=0))
     now, _ = treatment.reset()
-    seen, odds, choices = [], [], []
+    observations, odds, choices = [], [], []
     returns = np.zeros(len(now))
     for _ in range(WEEKS):
-        seen.append(torch.from_numpy(now.astype(np.float32)))
-        odds.append(torch.softmax(logits(weights, seen[-1]), dim=1))
+        observations.append(torch.from_numpy(now.astype(np.float32)))
+        odds.append(torch.softmax(logits(weights, observations[-1]), dim=1))
         reached = odds[-1].double().cumsum(dim=1).numpy()
-        drawn = chance.random(len(now))[:, None] * reached[:, -1:]
+        drawn = rng.random(len(now))[:, None] * reached[:, -1:]
         choices.append((drawn > reached[:, :-1]).sum(axis=1))
         now, rewards, *_ = treatment.step(choices[-1])
         returns += rewards
@@ -97,6 +99,6 @@ def _lesson(
     chosen = torch.nn.functional.one_hot(
         torch.from_numpy(np.concatenate(choices)), odds[0].shape[1]
     )
-    given = torch.cat(odds)
+    probabilities = torch.cat(odds)
     weight = advantage.reshape(-1).repeat(WEEKS)[:, None]
-    return torch.cat(seen), given - weight * (given - chosen)
+    return torch.cat(observations), probabilities - weight * (probabilities - chosen)

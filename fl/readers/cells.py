@@ -36,12 +36,12 @@ def words_in(column: Column, rows: Truths) -> Mapping[str, int]:
 def whole_numbers(column: Column) -> Codes | None:
     """Return a column in which each cell is a whole number of few digits; None if it is none."""
     try:
-        found = compute.cast(column, arrow.int64())
+        integers = compute.cast(column, arrow.int64())
     except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError):
         return None
-    if found.null_count or not len(found):
+    if integers.null_count or not len(integers):
         return None
-    numbers: Codes = to_numpy(found, np.int64)
+    numbers: Codes = to_numpy(integers, np.int64)
     return numbers if np.abs(numbers).max() < 10**NUMBER_CHARACTERS_MAX else None
 
 

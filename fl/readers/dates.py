@@ -44,12 +44,14 @@ def days_of(column: Column, order: Order) -> Floats:
         seconds = compute.cast(
             compute.cast(column, arrow.timestamp("s"), safe=False), arrow.int64()
         )
-        found: Floats = seconds.to_numpy(zero_copy_only=False).astype(np.float64) / 86_400
-        return found
+        fractional_days: Floats = seconds.to_numpy(zero_copy_only=False).astype(np.float64) / 86_400
+        return fractional_days
     coded = column.dictionary_encode()
-    known = np.array([*(day_of(each, order) for each in coded.dictionary.to_pylist()), np.nan])
-    codes = coded.indices.fill_null(len(known) - 1).to_numpy(zero_copy_only=False)
-    days: Floats = known[codes]
+    distinct_days = np.array(
+        [*(day_of(each, order) for each in coded.dictionary.to_pylist()), np.nan]
+    )
+    codes = coded.indices.fill_null(len(distinct_days) - 1).to_numpy(zero_copy_only=False)
+    days: Floats = distinct_days[codes]
     return days
 
 
@@ -61,13 +63,13 @@ def day_of(text: str, order: Order) -> float:
             return time.replace(tzinfo=time.tzinfo or UTC).timestamp() / 86_400
     if (month_name := _MONTH.search(text)) and not text[:4].isdigit():
         order = "day-first" if month_name.start() else "month-first"
-    found = _DATE.fullmatch(_in_digits(text))
-    if found is None:
+    match = _DATE.fullmatch(_replace_month_name(text))
+    if match is None:
         return float("nan")
-    year, month, day = (found.group(part + 1) for part in _PARTS[order])
+    year, month, day = (match.group(part + 1) for part in _PARTS[order])
     if len(year) != 4 or len(day) > 2:  # 45 may be 1945 and 2045
         return float("nan")
-    hour, minute, second = (int(found.group(part) or 0) for part in (4, 5, 6))
+    hour, minute, second = (int(match.group(part) or 0) for part in (4, 5, 6))
     try:
         whole = date(int(year), int(month), int(day)).toordinal()
     except ValueError:
@@ -86,9 +88,9 @@ def orders_of(texts: list[str]) -> list[Order]:
 
 def looks_like_date(text: str) -> bool:
     """Whether a text has the form of a date, even one that `day_of` cannot read."""
-    return bool(_ANY_DATE.fullmatch(_in_digits(text)))
+    return bool(_ANY_DATE.fullmatch(_replace_month_name(text)))
 
 
-def _in_digits(text: str) -> str:
+def _replace_month_name(text: str) -> str:
     """Replace the English name of a month by its number."""
     return _MONTH.sub(lambda name: f" {name.lastindex} ", text.replace(", ", " ")).strip()

@@ -70,10 +70,10 @@ def read_delimited(
                 f"semicolons or tabs"
             )
         body = _Body(path, data, head[last].end, header_line, body.separator)
-    found, columns, line_of = body.read(tuple(names))
+    column_names, columns, line_of = body.read(tuple(names))
     table = Table(
         path=path,
-        names=found,
+        names=column_names,
         columns=tuple(map(in_form, columns)),
         line_of=line_of,
         rows=np.arange(len(columns[0])),
@@ -126,11 +126,11 @@ class _Body:
 
     def head(self) -> list[Row]:
         """Return the first rows, as far as they can be read."""
-        found: list[Row] = []
+        first_rows: list[Row] = []
         with suppress(DataError):
             for row in islice(self.rows(), ROWS_ABOVE_MAX):
-                found.append(row)  # noqa: PERF402 (what was read before a fault is kept)
-        return found
+                first_rows.append(row)  # noqa: PERF402 (what was read before a fault is kept)
+        return first_rows
 
     def read(self, names: tuple[str, ...]) -> tuple[tuple[str, ...], Sequence[Column], LineOf]:
         """Return the columns as text, their names, and how the line of a row is found."""
@@ -189,14 +189,14 @@ class _Body:
         while block := list(islice(rows, _ROWS_AT_ONCE)):
             lines.extend(row.line for row in block)
             self._check_length(len(lines))
-            cells = [self._fitted(row, width) for row in block]
+            cells = [self._fit_row(row, width) for row in block]
             blocks.append([text_array(each) for each in zip(*cells, strict=True)])
         if not blocks:
             return names, [text_array([])] * width, lines.__getitem__
         columns = [arrow.concat_arrays(each) for each in zip(*blocks, strict=True)]
         return names, columns, lines.__getitem__
 
-    def _fitted(self, row: Row, width: int) -> Sequence[str]:
+    def _fit_row(self, row: Row, width: int) -> Sequence[str]:
         """Return as many cells as there are columns, if no more and no fewer hold something."""
         cells = row.cells
         filled = sum(map(bool, map(str.strip, cells)))
@@ -204,8 +204,8 @@ class _Body:
             return [*cells, *[""] * (width - len(cells))]  # a note, or a line of separators
         if len(cells) < width or any(map(str.strip, cells[width:])):
             where = f"{self.path}, line {row.line}"
-            found = f"{len(cells)} cells where the header has {width} columns"
-            raise DataError(f"{where}: {found}; add or remove cells")
+            problem = f"{len(cells)} cells where the header has {width} columns"
+            raise DataError(f"{where}: {problem}; add or remove cells")
         return cells[:width]
 
 

@@ -40,7 +40,7 @@ def as_utf8(path: Path, data: bytes, declared: str | None) -> bytes:
     """
     for mark, encoding in _MARKS:
         if data.startswith(mark):
-            return _decoded(path, data[len(mark) :], encoding)
+            return _decode(path, data[len(mark) :], encoding)
     for start, kind in _NOT_TEXT.items():
         if data.startswith(start):
             raise DataError(f"{path}: expected text, found {kind}")
@@ -49,12 +49,12 @@ def as_utf8(path: Path, data: bytes, declared: str | None) -> bytes:
         with suppress(UnicodeDecodeError):
             if not data.decode().isascii() and b"\0" not in data:
                 return data
-        return _decoded(path, data, declared)
+        return _decode(path, data, declared)
     head = data[:_HEAD_BYTES]
     for encoding, zeros in (("utf-16-le", head[1::2]), ("utf-16-be", head[::2])):
         if len(zeros) > 1 and zeros.count(0) > len(zeros) / 2:
-            return _decoded(path, data, encoding)
-    return _decoded(path, data, "utf-8")
+            return _decode(path, data, encoding)
+    return _decode(path, data, "utf-8")
 
 
 def is_encoding(name: str) -> bool:
@@ -64,12 +64,12 @@ def is_encoding(name: str) -> bool:
     return False
 
 
-def _decoded(path: Path, data: bytes, encoding: str) -> bytes:
+def _decode(path: Path, data: bytes, encoding: str) -> bytes:
     try:
         text = data.decode(encoding)
     except UnicodeDecodeError as error:
         if encoding == "utf-8":
-            raise DataError(_advice(path, data, error.start)) from None
+            raise DataError(_advise(path, data, error.start)) from None
         raise DataError(
             f"{path}: byte {error.start + 1} is not {encoding}; correct data.encoding, or save the "
             f"file as UTF-8"
@@ -77,15 +77,19 @@ def _decoded(path: Path, data: bytes, encoding: str) -> bytes:
     return data if encoding == "utf-8" else text.encode()
 
 
-def _advice(path: Path, data: bytes, start: int) -> str:
+def _advise(path: Path, data: bytes, start: int) -> str:
     """Say which byte is no UTF-8, and how the word around it reads in other encodings."""
     line = data.count(b"\n", 0, start) + 1
     where = f"{path}, line {line}: byte 0x{data[start]:02x} is not UTF-8"
     readings = list(_readings(_word(data, start)))[:_PROPOSED_MAX]
     if not readings:
         return f"{where}; save the file as UTF-8 (Excel: CSV UTF-8), or try data.encoding: cp1252"
-    said = " or ".join(f"{word!r} (data.encoding: {encoding})" for encoding, word in readings)
-    return f"{where}; it reads {said}: say which, or save the file as UTF-8 (Excel: CSV UTF-8)"
+    alternatives = " or ".join(
+        f"{word!r} (data.encoding: {encoding})" for encoding, word in readings
+    )
+    return (
+        f"{where}; it reads {alternatives}: say which, or save the file as UTF-8 (Excel: CSV UTF-8)"
+    )
 
 
 def _word(data: bytes, at: int) -> bytes:

@@ -26,7 +26,6 @@ class Row(NamedTuple):
     end: int
     """Where the next one begins, in bytes; 0 where the file is no text."""
     cells: Sequence[str]
-    """Its cells."""
 
 
 def looks_like_number(cell: str) -> bool:
@@ -76,7 +75,7 @@ def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:
     remarks = []
     if not _names_all(names, rows[first + 1 :]):
         for upper in (first, first - 1):
-            if upper >= 0 and (joined := _joined(rows[upper:])):
+            if upper >= 0 and (joined := _join_rows(rows[upper:])):
                 names, first, last = joined, upper, upper + 1
                 remarks.append(f"lines {rows[first].line} and {rows[last].line} form the header")
                 break
@@ -93,7 +92,7 @@ def _names_all(names: Sequence[str], below: Sequence[Row]) -> bool:
     return all(needed) and len(set(needed)) == len(needed)
 
 
-def _joined(rows: Sequence[Row]) -> tuple[str, ...]:
+def _join_rows(rows: Sequence[Row]) -> tuple[str, ...]:
     """Return the names that the first two rows give together; none if they are no header."""
     has_numbers = [any(map(looks_like_number, _filled(row))) for row in rows[:3]]
     if has_numbers != [False, False, True] or len(_filled(rows[0])) < 2:

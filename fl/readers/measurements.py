@@ -41,7 +41,7 @@ def measured(
     """
     column = table.cells(name)
     if not is_text(column):
-        return _typed(table, name, rule)
+        return _read_typed(table, name, rule)
     missing = truths(compute.is_in(column, text_array(rule.gaps.texts)))
     cells = column
     if missing.any():
@@ -53,18 +53,18 @@ def measured(
         cells = compute.replace_substring_regex(cells, unit, "")
     if rule.dates is not None:
         values = days_of(cells, rule.dates)
-        found = Numbers(values, ~np.isnan(values), np.zeros_like(missing))
+        numbers = Numbers(values, ~np.isnan(values), np.zeros_like(missing))
     else:
-        found = numbers_of(cells, table.decimal, elsewhere)
-    odd = ~missing & ~found.read
+        numbers = numbers_of(cells, table.decimal, elsewhere)
+    odd = ~missing & ~numbers.read
     if odd.any():
-        _refuse(table, name, column, odd, found, rule)
+        _refuse(table, name, column, odd, numbers, rule)
     if rule.dates is None:
-        _check_held(table, name, cells, found.values)
-    return _without(found.values, rule.gaps)
+        _check_precision(table, name, cells, numbers.values)
+    return _mask_missing(numbers.values, rule.gaps)
 
 
-def _typed(table: Table, name: str, rule: ColumnRule) -> Floats:
+def _read_typed(table: Table, name: str, rule: ColumnRule) -> Floats:
     """The same of cells that the file gives as numbers, truths or times."""
     column = table.cells(name)
     if column.null_count == len(column):
@@ -95,10 +95,10 @@ def _typed(table: Table, name: str, rule: ColumnRule) -> Floats:
         with np.errstate(over="ignore"):
             declared = np.array(list(rule.gaps.numbers)).astype(np.float32)
         return np.where(np.isin(values, declared), np.nan, values)
-    return _without(values, rule.gaps)
+    return _mask_missing(values, rule.gaps)
 
 
-def _without(values: Floats, gaps: MissingValues) -> Floats:
+def _mask_missing(values: Floats, gaps: MissingValues) -> Floats:
     """Return the values without the numbers that stand for a missing one."""
     if not gaps.numbers:
         return values
@@ -106,7 +106,7 @@ def _without(values: Floats, gaps: MissingValues) -> Floats:
 
 
 def _refuse(
-    table: Table, name: str, column: Column, odd: Truths, found: Numbers, rule: ColumnRule
+    table: Table, name: str, column: Column, odd: Truths, numbers: Numbers, rule: ColumnRule
 ) -> NoReturn:
     """Say of the first cell that is no number what it is, and what to do."""
     rows = np.flatnonzero(odd)
@@ -124,7 +124,7 @@ def _refuse(
         )
     if text.lower().lstrip("+-") in _INFINITE:
         raise DataError(f"{where}: {shown(text)} is infinite; give a finite number")
-    if found.unclear[row]:
+    if numbers.unclear[row]:
         raise DataError(
             f'{where}: {unclear(text)}; set the decimal separator: data.decimal: "." or ","'
         )
@@ -141,7 +141,7 @@ def _refuse(
             f"{where}: {shown(text)} is not a number{many}; write a negative one as "
             f"-{text.strip('()-')}"
         )
-    if found.read.sum() < len(rows) and not are_measurements(column.unique()[:1000].to_pylist()):
+    if numbers.read.sum() < len(rows) and not are_measurements(column.unique()[:1000].to_pylist()):
         raise DataError(
             f"{where}: {shown(text)} is not a number{many}; list the column under "
             f"data.columns.categories or data.columns.drop"
@@ -168,10 +168,10 @@ def _refuse(
 
 def are_measurements(texts: Collection[str]) -> bool:
     """Whether the distinct texts of a column are quantities rather than names of categories."""
-    known = [text for text in texts if not is_usual(text)]
-    quantities = list(filter(_QUANTITY.fullmatch, known))
+    present = [text for text in texts if not is_usual(text)]
+    quantities = list(filter(_QUANTITY.fullmatch, present))
     has_decimals = any(re.match(r"[+-]?\d+[.,]\d", text) for text in quantities)
-    return 2 * len(quantities) > len(known) and (has_decimals or len(quantities) > CODES_MAX)
+    return 2 * len(quantities) > len(present) and (has_decimals or len(quantities) > CODES_MAX)
 
 
 def typed_numbers(column: Column) -> Floats:
@@ -191,8 +191,8 @@ def unclear(text: str) -> str:
 
 def unit_of(text: str) -> str:
     """Return the unit after a number; empty if it is no number with a unit."""
-    found = _WITH_UNIT.fullmatch(text)
-    return found.group(2).strip() if found else ""
+    match = _WITH_UNIT.fullmatch(text)
+    return match.group(2).strip() if match else ""
 
 
 def _of_date(text: str, name: str, orders: list[str]) -> str:
@@ -205,11 +205,11 @@ def _of_date(text: str, name: str, orders: list[str]) -> str:
 
 def refuse_missing(where: str, text: str) -> NoReturn:
     """Say that a value is missing, and how it is declared."""
-    found = f"the value is missing ({shown(text)})" if text else "the cell is empty"
-    raise DataError(f'{where}: {found}; add "{text}" to data.missing.values to have it imputed')
+    problem = f"the value is missing ({shown(text)})" if text else "the cell is empty"
+    raise DataError(f'{where}: {problem}; add "{text}" to data.missing.values to have it imputed')
 
 
-def _check_held(table: Table, name: str, cells: Column, values: Floats) -> None:
+def _check_precision(table: Table, name: str, cells: Column, values: Floats) -> None:
     """Check that no digits of a number are lost.
 
     Raises:

@@ -50,8 +50,8 @@ class MissingValues:
 
     def __init__(self, texts: Iterable[str]) -> None:
         self.texts = frozenset(texts)
-        found = {as_number(text.replace(",", ".")) for text in self.texts}
-        self.numbers = frozenset(float(value) for value in found if value is not None)
+        numbers = {as_number(text.replace(",", ".")) for text in self.texts}
+        self.numbers = frozenset(float(value) for value in numbers if value is not None)
 
     def __contains__(self, text: str) -> bool:
         if text in self.texts:

@@ -43,12 +43,12 @@ def tidied(table: Table) -> Table:
     Raises:
         DataError: A column with data has no name.
     """
-    table = _without_empty_rows(table)
-    kept, remarks = np.ones(len(table), dtype=np.bool_), list(table.remarks)
+    table = _drop_empty_rows(table)
+    is_data, remarks = np.ones(len(table), dtype=np.bool_), list(table.remarks)
     for row, what in _rows_without_data(table):
-        kept[row] = False
+        is_data[row] = False
         remarks.append(f"{table.place(row)} contains {what} and is skipped")
-    return with_index(_without_unnamed(replace(table.keep(kept), remarks=tuple(remarks))))
+    return with_index(_drop_unnamed(replace(table.keep(is_data), remarks=tuple(remarks))))
 
 
 def with_index(table: Table) -> Table:
@@ -62,7 +62,7 @@ def with_index(table: Table) -> Table:
     return replace(table, index=tuple(dict.fromkeys(index)))
 
 
-def _without_empty_rows(table: Table) -> Table:
+def _drop_empty_rows(table: Table) -> Table:
     empty: Truths = np.ones(len(table), dtype=np.bool_)
     for column in table.columns:
         empty &= _is_empty(column)
@@ -71,21 +71,23 @@ def _without_empty_rows(table: Table) -> Table:
     return table.keep(~empty)
 
 
-def _without_unnamed(table: Table) -> Table:
+def _drop_unnamed(table: Table) -> Table:
     """Drop unnamed columns that are empty, and leading ones that label the rows."""
-    kept: dict[str, Column] = {}
+    remaining: dict[str, Column] = {}
     remarks = list(table.remarks)
     for number, (name, column) in enumerate(zip(table.names, table.columns, strict=True), 1):
         if (not name or _GENERATED_NAME.fullmatch(name)) and _is_empty(column).all():
             continue
         if name:
-            kept[name] = column
-        elif not kept and _labels_rows(column):
+            remaining[name] = column
+        elif not remaining and _labels_rows(column):
             remarks.append(f"column {number} has no name, labels the rows and is skipped")
         else:
             where = f"{table.path}, line {table.header_line}"
             raise DataError(f"{where}: column {number} has no name; name it in the header")
-    return replace(table, names=tuple(kept), columns=tuple(kept.values()), remarks=tuple(remarks))
+    return replace(
+        table, names=tuple(remaining), columns=tuple(remaining.values()), remarks=tuple(remarks)
+    )
 
 
 def _labels_rows(column: Column) -> bool:
@@ -141,8 +143,8 @@ def _is_numeric(column: Column) -> bool:
     """Whether a column of text holds mostly numbers below its first row."""
     if not is_text(column):
         return False
-    seen = [cell for cell in column[1:_SAMPLE].to_pylist() if cell and not is_usual(cell)]
-    return bool(seen) and sum(map(looks_like_number, seen)) > 0.8 * len(seen)
+    sample = [cell for cell in column[1:_SAMPLE].to_pylist() if cell and not is_usual(cell)]
+    return bool(sample) and sum(map(looks_like_number, sample)) > 0.8 * len(sample)
 
 
 def _repeats(column: Column, cell: str) -> bool:

@@ -49,11 +49,11 @@ def numbers_of(
     columns.
     """
     for sign in (".", ","):
-        values = _uniform(column, sign)
+        values = _parse_uniform(column, sign)
         if values is not None:
             read = ~np.isnan(values)
             return Numbers(values, read, np.zeros_like(read))
-    return _mixed(column, declared, elsewhere)
+    return _parse_mixed(column, declared, elsewhere)
 
 
 def sign_shown(table: Table) -> Sign | None:
@@ -68,7 +68,7 @@ def sign_shown(table: Table) -> Sign | None:
     return shown[0] if len(shown) == 1 else None
 
 
-def _uniform(column: Column, sign: Sign) -> Floats | None:
+def _parse_uniform(column: Column, sign: Sign) -> Floats | None:
     """Return the numbers of a column with one evident decimal separator.
 
     This is the fast path for nearly all columns.
@@ -80,17 +80,19 @@ def _uniform(column: Column, sign: Sign) -> Floats | None:
     else:
         plain = column
     try:
-        found = compute.cast(plain, arrow.float64())
+        floats = compute.cast(plain, arrow.float64())
     except arrow.ArrowInvalid:
         return None
-    if not _all(compute.is_finite(found)):
+    if not _all(compute.is_finite(floats)):
         return None
     if _any(compute.match_substring(column, sign)) and not _shows(column, sign):
         return None
-    return to_numpy(found, np.float64)
+    return to_numpy(floats, np.float64)
 
 
-def _mixed(column: Column, declared: Sign | None, elsewhere: Callable[[], Sign | None]) -> Numbers:
+def _parse_mixed(
+    column: Column, declared: Sign | None, elsewhere: Callable[[], Sign | None]
+) -> Numbers:
     """The same cell by cell, whatever signs they have."""
     is_ascii = _all(compute.string_is_ascii(column))
     texts = column if is_ascii else mapped(column, ascii_digits)
@@ -116,17 +118,19 @@ def _mixed(column: Column, declared: Sign | None, elsewhere: Callable[[], Sign |
         cells = _matches(texts, _either(sign))
         if not cells.any():
             continue
-        known = declared or _known(texts, sign, elsewhere)
-        if known == sign:
+        separator = declared or _infer_separator(texts, sign, elsewhere)
+        if separator == sign:
             put(cells, sign, "")
-        elif known == other:
+        elif separator == other:
             put(cells, other, sign)
         else:
             unclear |= cells
     return Numbers(values, ~np.isnan(values), unclear)
 
 
-def _known(texts: Column, sign: Sign, elsewhere: Callable[[], Sign | None]) -> Sign | None:
+def _infer_separator(
+    texts: Column, sign: Sign, elsewhere: Callable[[], Sign | None]
+) -> Sign | None:
     """Return a column's decimal separator, if anything shows the role of `sign`."""
     other = _OTHER[sign]
     before_decimals = _shows(texts, sign)

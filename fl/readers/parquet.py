@@ -25,58 +25,64 @@ def read_parquet(path: Path) -> Table:
     try:
         with parquet.ParquetFile(path) as file:
             _check_size(path, file.metadata)
-            found = file.read(use_threads=False)
+            arrow_table = file.read(use_threads=False)
     except (OSError, arrow.ArrowException) as error:
         reason = str(error).partition("\n")[0]
         raise DataError(f"{path}: not a readable Parquet file ({reason}); write it again") from None
-    return typed_table(path, found)
+    return typed_table(path, arrow_table)
 
 
-def typed_table(path: Path, found: Any) -> Table:
+def typed_table(path: Path, arrow_table: Any) -> Table:
     """Convert a `pyarrow.Table`, using its pandas metadata on the index.
 
     Raises:
         DataError: A name stands there twice, or a column holds lists or the like.
     """
-    names = tuple(map(formed, found.column_names))
+    names = tuple(map(formed, arrow_table.column_names))
     columns = []
-    for name, column in zip(names, found.columns, strict=True):
+    for name, column in zip(names, arrow_table.columns, strict=True):
         if not name or names.count(name) > 1:
             what = f"column {name!r} appears twice" if name else "a column has no name"
             raise DataError(f"{path}: {what}; rename it")
-        columns.append(_plain(path, name, column.combine_chunks()))
-    index, categories = (set(map(formed, each)) for each in _said_by_pandas(found.schema))
+        columns.append(_simplify_column(path, name, column.combine_chunks()))
+    index, categories = (
+        set(map(formed, each)) for each in _read_pandas_metadata(arrow_table.schema)
+    )
     table = Table(
         path=path,
         names=names,
         columns=tuple(columns),
         line_of=lambda row: row + 1,
-        rows=np.arange(found.num_rows),
+        rows=np.arange(arrow_table.num_rows),
         header_line=0,
         decimal=None,
         index=tuple(name for name in names if name in index),
         categories=frozenset(
-            {formed(each.name) for each in found.schema if arrow.types.is_dictionary(each.type)}
+            {
+                formed(each.name)
+                for each in arrow_table.schema
+                if arrow.types.is_dictionary(each.type)
+            }
             | categories
         ),
     )
     return with_index(table)
 
 
-def _said_by_pandas(schema: Any) -> tuple[list[str], list[str]]:
+def _read_pandas_metadata(schema: Any) -> tuple[list[str], list[str]]:
     """Return the columns that hold the index of a frame, and those that are categories there.
 
     An index that only counts is kept as no column.
     """
     with suppress(ValueError, KeyError, TypeError):
-        said = json.loads((schema.metadata or {})[b"pandas"])
-        index = [each for each in said["index_columns"] if isinstance(each, str)]
-        columns = [each for each in said["columns"] if each["pandas_type"] == "categorical"]
+        metadata = json.loads((schema.metadata or {})[b"pandas"])
+        index = [each for each in metadata["index_columns"] if isinstance(each, str)]
+        columns = [each for each in metadata["columns"] if each["pandas_type"] == "categorical"]
         return index, [str(each["field_name"]) for each in columns]
     return [], []
 
 
-def _plain(path: Path, name: str, column: Column) -> Column:
+def _simplify_column(path: Path, name: str, column: Column) -> Column:
     """Return a column as text, numbers, truths or times."""
     kind = column.type
     if arrow.types.is_dictionary(kind):
@@ -98,10 +104,10 @@ def _check_size(path: Path, stated: Any) -> None:
     groups = map(stated.row_group, range(stated.num_row_groups))
     row_count, column_count = stated.num_rows, stated.num_columns
     size_bytes = sum(group.total_byte_size for group in groups)
-    for found, limit, what in (
+    for actual, limit, what in (
         (row_count, ROW_COUNT_MAX, "rows"),
         (column_count, COLUMN_COUNT_MAX, "columns"),
         (size_bytes, FILE_BYTES_MAX, "bytes"),
     ):
-        if found > limit:
-            raise DataError(f"{path}: {found} {what}, over the limit of {limit}; use fewer")
+        if actual > limit:
+            raise DataError(f"{path}: {actual} {what}, over the limit of {limit}; use fewer")

@@ -34,7 +34,6 @@ class Table:
     """The cells of a file, column by column."""
 
     path: Path
-    """The file."""
     names: tuple[str, ...]
     """One per column, each another."""
     columns: tuple[Column, ...]
@@ -83,8 +82,8 @@ class Table:
         """
         if name in self.names:
             return
-        known = {folded(each): each for each in self.names}
-        near = [known[each] for each in difflib.get_close_matches(folded(name), known, n=1)]
+        by_folded = {folded(each): each for each in self.names}
+        near = [by_folded[each] for each in difflib.get_close_matches(folded(name), by_folded, n=1)]
         hint = f"did you mean {near[0]!r}?" if near else f"the columns are {listed(self.names)}"
         where = f"{self.path}, line {self.header_line}" if self.header_line else str(self.path)
         raise DataError(f"{where}: there is no {what} {name!r}; {hint}")

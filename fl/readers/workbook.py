@@ -63,7 +63,7 @@ def read_workbook(path: Path, label: str, decimal: Sign | None = None) -> Table:
     except OSError as error:
         reason = (error.strerror or str(error)).lower()
         raise DataError(f"{path}: cannot be read ({reason}); name a readable data file") from None
-    title = _chosen(path, sheets, label)
+    title = _choose_sheet(path, sheets, label)
     return _table(path, sheets[title], label, decimal)
 
 
@@ -76,25 +76,25 @@ def _rows(sheet: Any) -> Iterable[tuple[int, Cells]]:
             yield line, cells[: filled[-1]]
 
 
-def _chosen(path: Path, sheets: Mapping[str, Sequence[tuple[int, Cells]]], label: str) -> str:
+def _choose_sheet(path: Path, sheets: Mapping[str, Sequence[tuple[int, Cells]]], label: str) -> str:
     """Return the sheet with the label, or else the only one that is long enough for a table."""
     filled = [title for title, rows in sheets.items() if rows]
     if not filled:
         raise DataError(f"{path}: every sheet is empty; give one a header row and data rows")
-    with_label = [title for title in filled if _names(sheets[title], label)]
+    with_label = [title for title in filled if _has_label(sheets[title], label)]
     long = [title for title in filled if len(sheets[title]) > _ROWS_MIN]
-    for found in (with_label, long, filled):
-        if len(found) == 1:
-            return found[0]
-        if found:
+    for candidates in (with_label, long, filled):
+        if len(candidates) == 1:
+            return candidates[0]
+        if candidates:
             raise DataError(
-                f"{path}: the sheets {listed(found)} may contain the table; keep one of them, or "
-                "save it as CSV"
+                f"{path}: the sheets {listed(candidates)} may contain the table; keep one of "
+                "them, or save it as CSV"
             )
     raise AssertionError(path)
 
 
-def _names(rows: Sequence[tuple[int, Cells]], label: str) -> bool:
+def _has_label(rows: Sequence[tuple[int, Cells]], label: str) -> bool:
     """Whether a sheet begins with a row that has the label column."""
     return bool(label) and any(
         name_in(str(cell)) == label for _, cells in rows[:ROWS_ABOVE_MAX] for cell in cells
@@ -106,7 +106,7 @@ def _table(
 ) -> Table:
     columns = list(zip_longest(*(cells for _, cells in rows)))
     beginning = [
-        Row(line, 0, [_written(column[index]) for column in columns])
+        Row(line, 0, [_format_cell(column[index]) for column in columns])
         for index, (line, _) in enumerate(islice(rows, ROWS_ABOVE_MAX))
     ]
     names, last, remarks = read_header(path, beginning, label)
@@ -131,10 +131,10 @@ def _column(cells: Cells) -> Column:
     if kinds in ({int}, {float}, {int, float}, {bool}, {datetime}):
         with suppress(arrow.ArrowInvalid, OverflowError):
             return arrow.array(cells)
-    return in_form(arrow.array(map(_written, cells), arrow.string()))
+    return in_form(arrow.array(map(_format_cell, cells), arrow.string()))
 
 
-def _written(cell: Any) -> str:
+def _format_cell(cell: Any) -> str:
     """Return a cell as text in which a number can mean one thing only."""
     if cell is None:
         return ""

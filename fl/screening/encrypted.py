@@ -46,7 +46,7 @@ class ScorerShape:
 
     @property
     def parameters(self) -> CkksParameters:
-        """Of the encryption."""
+        """The CKKS parameters that a model of this shape needs."""
         return SQUARES if self.unit_count else LINEAR
 
     @property
@@ -82,14 +82,14 @@ def form_of(scorer: Scorer) -> ScorerShape:
         greatest = greatest**2
     form = ScorerShape(feature_count, units, 1.0)
     room = _HEADROOM * 2.0 ** (form.parameters.integer_bits - 1)
-    found = ScorerShape(feature_count, units, max(1.0, float(greatest.sum()) / room))
-    if found.width * found.block_count > found.parameters.slots:
+    shape = ScorerShape(feature_count, units, max(1.0, float(greatest.sum()) / room))
+    if shape.width * shape.block_count > shape.parameters.slots:
         raise SpecError(
             f"a model of {feature_count} features and {max(1, 2 * units)} units needs "
-            f"{found.width * found.block_count} numbers in a ciphertext, and it holds "
-            f"{found.parameters.slots}; use fewer units"
+            f"{shape.width * shape.block_count} numbers in a ciphertext, and it holds "
+            f"{shape.parameters.slots}; use fewer units"
         )
-    return found
+    return shape
 
 
 def encrypt_model(form: ScorerShape, scorer: Scorer, public_key: bytes) -> bytes:
@@ -121,7 +121,7 @@ def screen(
     evaluator: CkksEvaluator,
     record: bytes,
     model: bytes,
-    chance: np.random.Generator,
+    rng: np.random.Generator,
 ) -> bytes:
     """Apply an encrypted model to an encrypted record: the cloud's part.
 
@@ -130,19 +130,19 @@ def screen(
         evaluator: With the patient's keys for `ScorerShape.steps`, which open nothing.
         record: From `encrypt_record`.
         model: From `encrypt_model`.
-        chance: Masks the slots next to the result.
+        rng: Masks the slots next to the result.
 
     Raises:
         HomomorphicError: Something is malformed or of other parameters.
     """
-    found = evaluator.multiply(evaluator.read(record), evaluator.read(model))
-    found = _summed(evaluator, found, _doubling(1, form.width))
+    ciphertext = evaluator.multiply(evaluator.read(record), evaluator.read(model))
+    ciphertext = _sum_rotations(evaluator, ciphertext, _doubling(1, form.width))
     if form.unit_count:
-        found = evaluator.multiply(found, found)
+        ciphertext = evaluator.multiply(ciphertext, ciphertext)
         half = form.width * form.unit_count
-        found = _summed(evaluator, found, _doubling(form.width, half))
-        found = evaluator.subtract(found, evaluator.rotate(found, half))
-    return evaluator.write(evaluator.add_plain(found, _cover(form.parameters, chance)))
+        ciphertext = _sum_rotations(evaluator, ciphertext, _doubling(form.width, half))
+        ciphertext = evaluator.subtract(ciphertext, evaluator.rotate(ciphertext, half))
+    return evaluator.write(evaluator.add_plain(ciphertext, _draw_mask(form.parameters, rng)))
 
 
 def opened(form: ScorerShape, key: CkksKey, result: bytes) -> float:
@@ -154,7 +154,9 @@ def opened(form: ScorerShape, key: CkksKey, result: bytes) -> float:
     return float(key.decrypt(result)[0] * form.scale)
 
 
-def _summed(evaluator: CkksEvaluator, vector: Encrypted, steps: tuple[int, ...]) -> Encrypted:
+def _sum_rotations(
+    evaluator: CkksEvaluator, vector: Encrypted, steps: tuple[int, ...]
+) -> Encrypted:
     for step in steps:
         vector = evaluator.add(vector, evaluator.rotate(vector, step))
     return vector
@@ -165,9 +167,9 @@ def _doubling(start: int, end: int) -> tuple[int, ...]:
     return tuple(start << power for power in range((end // start).bit_length() - 1))
 
 
-def _cover(parameters: CkksParameters, chance: np.random.Generator) -> NDArray[np.float64]:
+def _draw_mask(parameters: CkksParameters, rng: np.random.Generator) -> NDArray[np.float64]:
     """Random numbers for every slot but the first."""
     bound = 2.0 ** (parameters.integer_bits - 1)
-    cover = chance.uniform(-bound, bound, parameters.slots)
+    cover = rng.uniform(-bound, bound, parameters.slots)
     cover[0] = 0
     return cover

@@ -27,17 +27,17 @@ def readable(
         held: Everything that a party has made or received.
         truths: The secret values, float64[n] each, in the units of the ciphertexts.
     """
-    found = {name for name, truth in truths.items() for each in held if truth.tobytes() in each}
+    exposed = {name for name, truth in truths.items() for each in held if truth.tobytes() in each}
     for key in _keys(parameters, held):
         for piece in held:
             with suppress(HomomorphicError):
                 numbers = key.decrypt(piece)
-                found |= {
+                exposed |= {
                     name
                     for name, truth in truths.items()
                     if np.allclose(numbers[: len(truth)], truth, atol=TOLERANCE)
                 }
-    return frozenset(found)
+    return frozenset(exposed)
 
 
 def _keys(parameters: CkksParameters, held: Sequence[bytes]) -> list[CkksKey]:

@@ -66,11 +66,11 @@ def scorer_of(spec: ModelSpec, weights: Weights, volunteers: Features) -> Scorer
 
 def scores(scorer: Scorer, features: Features) -> Floats:
     """Return the scores of a screening, computed in plaintext: float64[n]."""
-    given = with_one(features)
+    inputs = with_one(features)
     if scorer.minus is None:
-        found: Floats = given @ scorer.plus[0]
-        return found
-    plus, minus = (np.square(given @ rows.T).sum(1) for rows in (scorer.plus, scorer.minus))
+        linear: Floats = inputs @ scorer.plus[0]
+        return linear
+    plus, minus = (np.square(inputs @ rows.T).sum(1) for rows in (scorer.plus, scorer.minus))
     difference: Floats = plus - minus
     return difference
 
@@ -88,7 +88,7 @@ def _squares(hidden: Floats, last: Floats, volunteers: Floats) -> Scorer:
     weights = 1 / (1 + np.abs(outputs))  # near 0 a small error changes a patient's class
     rows = []
     for row, weight in zip(hidden, last[:-1], strict=True):
-        curve, slope, offset = _parabola(volunteers @ row, weights)
+        curve, slope, offset = _fit_parabola(volunteers @ row, weights)
         constant += weight * (offset - slope**2 / (4 * curve))
         moved = row.copy()
         moved[-1] += slope / (2 * curve)
@@ -100,10 +100,10 @@ def _squares(hidden: Floats, last: Floats, volunteers: Floats) -> Scorer:
     return Scorer(np.array(rows)[signs > 0], np.array(rows)[signs <= 0])
 
 
-def _parabola(inputs: Floats, weights: Floats) -> tuple[float, float, float]:
+def _fit_parabola(inputs: Floats, weights: Floats) -> tuple[float, float, float]:
     """The a, b and c of the parabola nearest to a ReLU at weighted inputs, float64[n]."""
     spread = float(inputs.std()) or 1.0
-    wanted = np.maximum(inputs, 0)
-    curve = max(float(np.polyfit(inputs, wanted, 2, w=weights)[0]), CURVE_MIN / spread)
-    slope, offset = np.polyfit(inputs, wanted - curve * inputs**2, 1, w=weights)
+    relu = np.maximum(inputs, 0)
+    curve = max(float(np.polyfit(inputs, relu, 2, w=weights)[0]), CURVE_MIN / spread)
+    slope, offset = np.polyfit(inputs, relu - curve * inputs**2, 1, w=weights)
     return curve, float(slope), float(offset)

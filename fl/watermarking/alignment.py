@@ -19,20 +19,20 @@ def aligned(original: Weights, suspect: Weights) -> Weights:
     Args:
         suspect: A model of the same architecture; its outputs do not change.
     """
-    found = dict(suspect)
+    weights = dict(suspect)
     names = sorted(original)
     layers = list(zip(names[0::2], names[1::2], strict=True))
     for (bias, weight), (_, following) in itertools.pairwise(layers):
         units = torch.cat([original[weight], original[bias][:, None]], 1)
-        others = torch.cat([found[weight], found[bias][:, None]], 1).nan_to_num(0)
+        others = torch.cat([weights[weight], weights[bias][:, None]], 1).nan_to_num(0)
         likeness = _directions(units) @ _directions(others).t()
         _, order = linear_sum_assignment(likeness.numpy(), maximize=True)
         others = others[order]
         sizes = (units * others).sum(1) / (units * units).sum(1).clamp(min=1e-30)
         sizes = torch.where(sizes > 0, sizes, torch.ones_like(sizes))
-        found[weight], found[bias] = others[:, :-1] / sizes[:, None], others[:, -1] / sizes
-        found[following] = found[following][:, order] * sizes
-    return found
+        weights[weight], weights[bias] = others[:, :-1] / sizes[:, None], others[:, -1] / sizes
+        weights[following] = weights[following][:, order] * sizes
+    return weights
 
 
 def _directions(units: torch.Tensor) -> torch.Tensor:

@@ -61,21 +61,21 @@ def trace_images(
     Raises:
         DataError: The images are larger than that, or have too many possible offsets.
     """
-    found, full = _size(images), size or _size(images)
-    spare = tuple(whole - part for whole, part in zip(full, found, strict=True))
+    cropped, full = _size(images), size or _size(images)
+    spare = tuple(whole - part for whole, part in zip(full, cropped, strict=True))
     if min(spare) < 0:
         raise DataError(
-            f"images of {found[0]} x {found[1]} pixels cannot be crops of {full[0]} x {full[1]}"
+            f"images of {cropped[0]} x {cropped[1]} pixels cannot be crops of {full[0]} x {full[1]}"
         )
     places = math.prod(each + 1 for each in spare)
     if places > PLACES_MAX:
         raise DataError(
-            f"images of {found[0]} x {found[1]} pixels have {places} possible positions in "
+            f"images of {cropped[0]} x {cropped[1]} pixels have {places} possible positions in "
             f"{full[0]} x {full[1]}, and at most {PLACES_MAX} are searched; give larger ones"
         )
     mean = images.mean(0, dtype=np.float64)
     band = _band(*full)
-    seen = [
+    spectra = [
         _spectrum(mean, band, (top, left))
         for top in range(spare[0] + 1)
         for left in range(spare[1] + 1)
@@ -83,7 +83,7 @@ def trace_images(
     searched = len(destinations) * places
     return tuple(
         max(
-            (match(name, values, key, _PURPOSE, searched) for values in seen),
+            (match(name, values, key, _PURPOSE, searched) for values in spectra),
             key=lambda each: each.deviations,
         )
         for name in destinations

@@ -70,9 +70,9 @@ def trace_training(
             f"{spec.class_count} classes and {spec.input_count} inputs"
         )
     spread = pixels.std(0) + np.float32(1)  # of a grey level: a margin is black in all images
-    given = torch.tensor((pixels - pixels.mean(0)) / spread, requires_grad=True)
-    outputs = logits(weights, given)
-    (slopes,) = torch.autograd.grad((outputs[:, 1] - outputs[:, 0]).sum(), given)
+    inputs = torch.tensor((pixels - pixels.mean(0)) / spread, requires_grad=True)
+    outputs = logits(weights, inputs)
+    (slopes,) = torch.autograd.grad((outputs[:, 1] - outputs[:, 0]).sum(), inputs)
     values = slopes.mean(0).double().numpy()
     # A pattern moves every pixel equally; steeper slopes come from the image content.
     limit = float(np.median(np.abs(values)))

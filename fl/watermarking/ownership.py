@@ -62,22 +62,22 @@ def embed(
     """
     layer = marked_layer(weights, bit_count)
     projections, bits = _secret(key, weights[layer].numel(), bit_count)
-    wanted = (bits + 1) / 2
+    target_bits = (bits + 1) / 2
     features, labels = as_tensors(spec, samples)
-    found = {name: value.clone().requires_grad_() for name, value in weights.items()}
+    trainable = {name: value.clone().requires_grad_() for name, value in weights.items()}
     order_key = np.frombuffer(key[:8], dtype=np.uint64)
     size = np.array([len(labels)], dtype=np.int64)
     for epoch in range(training.epochs):
         order = row_orders(order_key, size, epoch, len(labels))[0]
         for rows in torch.split(order, training.batch_size):
-            task = cross_entropy(logits(found, features[rows]), labels[rows])
-            read = projections @ found[layer].flatten()
-            mark = binary_cross_entropy_with_logits(read, wanted, reduction="sum")
-            gradients = torch.autograd.grad(task + LAMBDA * mark, list(found.values()))
+            task = cross_entropy(logits(trainable, features[rows]), labels[rows])
+            read = projections @ trainable[layer].flatten()
+            mark = binary_cross_entropy_with_logits(read, target_bits, reduction="sum")
+            gradients = torch.autograd.grad(task + LAMBDA * mark, list(trainable.values()))
             with torch.no_grad():
-                for value, gradient in zip(found.values(), gradients, strict=True):
+                for value, gradient in zip(trainable.values(), gradients, strict=True):
                     value.sub_(gradient, alpha=training.learning_rate)
-    return {name: value.detach() for name, value in found.items()}
+    return {name: value.detach() for name, value in trainable.items()}
 
 
 def extract(weights: Weights, key: bytes, bit_count: int = BIT_COUNT) -> OwnerMark:

@@ -33,7 +33,7 @@ class Leaf:
     name: str
     """Its location, for messages."""
     value: Digest
-    """Its leaf hash."""
+    """The Merkle leaf hash of the row's bytes."""
 
 
 def leaves(path: Path) -> Iterator[Leaf]:
@@ -59,8 +59,8 @@ def seal_file(path: Path, key: PrivateKey) -> bytes:
         DataError: It cannot be read.
     """
     seal = sealed([leaf.value for leaf in leaves(path)], key)
-    said = {"leaves": [each.hex() for each in seal.leaves], "signature": seal.signature.hex()}
-    return json.dumps(said).encode() + b"\n"
+    fields = {"leaves": [each.hex() for each in seal.leaves], "signature": seal.signature.hex()}
+    return json.dumps(fields).encode() + b"\n"
 
 
 def changes(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
@@ -70,9 +70,9 @@ def changes(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
         DataError: A file cannot be read.
         SealError: The seal is malformed or not the signer's, or rows are missing.
     """
-    found = list(leaves(path))
-    changed = changed_rows(_read_seal(seal), [leaf.value for leaf in found], signer)
-    return tuple(found[row].name for row in changed)
+    current = list(leaves(path))
+    changed = changed_rows(_read_seal(seal), [leaf.value for leaf in current], signer)
+    return tuple(current[row].name for row in changed)
 
 
 def check_sealed(path: Path, signer: str) -> None:
@@ -119,8 +119,8 @@ def public_key(text: str) -> PublicKey:
 
 def _read_seal(path: Path) -> Seal:
     try:
-        said = json.loads(read_bytes(path))
-        rows = tuple(Digest(bytes.fromhex(each)) for each in said["leaves"])
-        return Seal(rows, bytes.fromhex(said["signature"]))
+        fields = json.loads(read_bytes(path))
+        rows = tuple(Digest(bytes.fromhex(each)) for each in fields["leaves"])
+        return Seal(rows, bytes.fromhex(fields["signature"]))
     except (ValueError, KeyError, TypeError, RecursionError):
         raise SealError(f"{path} is not a tclearn seal") from None

@@ -77,7 +77,7 @@ def seal_inside(images: Images, key: PrivateKey) -> Images:
     Raises:
         SealError: They have no room for it.
     """
-    return _hidden(images, sign_value(key, _EMBEDDED, _content(images)))
+    return _embed(images, sign_value(key, _EMBEDDED, _content(images)))
 
 
 def unsealed(images: Images, signer: PublicKey) -> Images:
@@ -88,9 +88,9 @@ def unsealed(images: Images, signer: PublicKey) -> Images:
     """
     changed = SealError(f"the images have changed since the {signer} sealed them, or carry no seal")
     try:
-        original, signature = _revealed(images)
+        original, signature = _extract(images)
         verify_value(signer, _EMBEDDED, _content(original), signature)
-        again = _hidden(original, signature)
+        again = _embed(original, signature)
     except (SignatureError, SealError):
         raise changed from None
     # This comparison covers the pixels that carry no bit of the signature.
@@ -107,7 +107,7 @@ def _content(images: Images) -> list[Value]:
     return [list(images.shape), sha256(np.ascontiguousarray(images).tobytes())]
 
 
-def _hidden(images: Images, signature: bytes) -> Images:
+def _embed(images: Images, signature: bytes) -> Images:
     """Embed a signature, and the data needed to undo it, in the differences of 0."""
     left, right = _pairs(images)
     white = right == _WHITE  # has no room above; these are listed and put back
@@ -131,8 +131,8 @@ def _hidden(images: Images, signature: bytes) -> Images:
     return result
 
 
-def _revealed(images: Images) -> tuple[Images, bytes]:
-    """Undo `_hidden`; the result is arbitrary for images without a seal."""
+def _extract(images: Images) -> tuple[Images, bytes]:
+    """Undo `_embed`; the result is arbitrary for images without a seal."""
     left, right = _pairs(images)
     off = right.astype(np.int16) - left
     bits = np.packbits((off == 1)[(off == 0) | (off == 1)]).tobytes()

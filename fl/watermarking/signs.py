@@ -81,8 +81,8 @@ def match(name: str, values: Floats, key: bytes, purpose: str, searched: int = 1
     exponents = []
     for step in _STEPS:
         scaled = step * deviations / length * values
-        chance = np.logaddexp(np.log(bias) + scaled * plus, np.log1p(-bias) + scaled * minus)
-        exponents.append(float(chance.sum()) - step * deviations**2)
+        log_moments = np.logaddexp(np.log(bias) + scaled * plus, np.log1p(-bias) + scaled * minus)
+        exponents.append(float(log_moments.sum()) - step * deviations**2)
     return Match(name, deviations, min(1.0, searched * float(np.exp(min(exponents)))))
 
 
@@ -98,9 +98,9 @@ def _biases(key: bytes, purpose: str, count: int) -> Floats:
     values = (points + 1) / 2
     shares = np.cumsum(weights / np.sqrt(values * (1 - values)))
     drawn = _uniform(_seed(f"{purpose}-biases", key), count)
-    found: Floats = values[np.searchsorted(shares[:-1] / shares[-1], drawn, "right")]
-    found.setflags(write=False)
-    return found
+    biases: Floats = values[np.searchsorted(shares[:-1] / shares[-1], drawn, "right")]
+    biases.setflags(write=False)
+    return biases
 
 
 def _uniform(seed: bytes, count: int) -> Floats:

@@ -29,10 +29,10 @@ def measured_columns(values: Floats) -> NDArray[np.bool_]:
     Raises:
         DataError: None does.
     """
-    found = [len(np.unique(column[np.isfinite(column)])) >= VALUES_MIN for column in values.T]
-    if not any(found):
+    is_measured = [len(np.unique(column[np.isfinite(column)])) >= VALUES_MIN for column in values.T]
+    if not any(is_measured):
         raise DataError(f"no column has the {VALUES_MIN} distinct numbers that a watermark needs")
-    return np.array(found)
+    return np.array(is_measured)
 
 
 def mark_table(values: Floats, digits: NDArray[np.int64], key: bytes, destination: str) -> Floats:
@@ -51,8 +51,8 @@ def mark_table(values: Floats, digits: NDArray[np.int64], key: bytes, destinatio
     chosen_signs = signs(key, _PURPOSE, destination, values.size).reshape(values.shape)
     moved = chosen_signs * STRENGTH * _scale(values)
     unit = 10.0**-digits
-    chance = np.random.default_rng(list(key + destination.encode())).random(values.shape)
-    rounded = np.floor((values + moved) / unit + chance) * unit
+    dither = np.random.default_rng(list(key + destination.encode())).random(values.shape)
+    rounded = np.floor((values + moved) / unit + dither) * unit
     return np.where(chosen, np.round(rounded, 12), values)
 
 
@@ -74,8 +74,10 @@ def trace_table(
     if not chosen.any() or not len(suspect):
         raise DataError("the suspect table has none of the measurements of the original")
     scale = _scale(original)
-    known, seen = (np.nan_to_num((each / scale)[:, chosen]) for each in (original, suspect))
-    _, rows = cKDTree(known).query(seen)
+    original_scaled, suspect_scaled = (
+        np.nan_to_num((each / scale)[:, chosen]) for each in (original, suspect)
+    )
+    _, rows = cKDTree(original_scaled).query(suspect_scaled)
     off = np.zeros(original.shape)
     off[np.ix_(rows, chosen)] = 0
     np.add.at(off, rows, np.nan_to_num((suspect - original[rows]) / scale) * chosen)
@@ -85,5 +87,5 @@ def trace_table(
 
 def _scale(values: Floats) -> Floats:
     """The standard deviation of each column; 1 where it does not vary."""
-    found = np.nanstd(np.where(np.isnan(values).all(0), 0, values), 0)  # text has no deviation
-    return np.where(found > 0, found, 1.0)
+    deviations = np.nanstd(np.where(np.isnan(values).all(0), 0, values), 0)  # text has no deviation
+    return np.where(deviations > 0, deviations, 1.0)

@@ -30,7 +30,7 @@ def read_answers(path: Path) -> dict[int, int]:
         if number is None:
             expected = "expected the height of a model, as in tclearn ledger log"
             raise DataError(f"{table.at(row, 'height')}: {expected}, found '{shown(height)}'")
-        value = _rating(rating, table.at(row, "rating"))
+        value = _parse_rating(rating, table.at(row, "rating"))
         if answers.setdefault(int(number[1]), value) != value:
             raise DataError(f"{table.at(row, 'rating')}: height {height} has two different ratings")
     if not answers:
@@ -39,15 +39,15 @@ def read_answers(path: Path) -> dict[int, int]:
 
 
 def _cells(table: Table, name: str) -> list[str]:
-    written = next((each for each in table.names if each.casefold() == name), name)
-    table.check(written, "column")
-    cells: list[str] = in_form(table.cells(written)).to_pylist()
+    heading = next((each for each in table.names if each.casefold() == name), name)
+    table.check(heading, "column")
+    cells: list[str] = in_form(table.cells(heading)).to_pylist()
     return cells
 
 
-def _rating(text: str, place: str) -> int:
-    if found := _RATING.fullmatch(text):
-        value = float(found[1].replace(",", ".")) / (100 if found[2] else 1)
+def _parse_rating(text: str, place: str) -> int:
+    if match := _RATING.fullmatch(text):
+        value = float(match[1].replace(",", ".")) / (100 if match[2] else 1)
         if value <= 1:
             return round(value * PPM)
     raise DataError(f"{place}: expected 0 to 1, such as 0.8 or 80 %, found '{shown(text)}'")

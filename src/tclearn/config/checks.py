@@ -45,13 +45,13 @@ PROFILE_SUFFIX: Final = ".yaml"
 """The suffix of a cost profile."""
 
 
-def known_as(name: str, known: Collection[str]) -> str:
+def known_as(name: str, names: Collection[str]) -> str:
     """Suggest a known name for an unknown one, or list a few that are known."""
-    near = get_close_matches(name, known, n=1)
+    near = get_close_matches(name, names, n=1)
     if near:
         return f"did you mean '{near[0]}'?"
-    shown = sorted(known)[:8]
-    return f"known names: {', '.join(shown)}{', …' if len(known) > len(shown) else ''}"
+    shown = sorted(names)[:8]
+    return f"known names: {', '.join(shown)}{', …' if len(names) > len(shown) else ''}"
 
 
 def breaks_in_names(
@@ -83,8 +83,8 @@ def breaks_in_data(data: DataSection) -> Iterator[Break]:
             yield ("data", "source"), of_no_kind(shown(source))
             return  # its column keys are then not reported
         advice = known_as(source, DATA_SETS)
-        found, ends = f"unknown data set '{shown(source)}'", ", ".join(DATA_SUFFIXES)
-        yield ("data", "source"), f"{found}; {advice} (the path of a file ends in {ends})"
+        problem, ends = f"unknown data set '{shown(source)}'", ", ".join(DATA_SUFFIXES)
+        yield ("data", "source"), f"{problem}; {advice} (the path of a file ends in {ends})"
         return
     yield from breaks_in_source(data)
     suffixes = set(map(suffix_of, data.files.values()))
@@ -117,8 +117,10 @@ def breaks_in_planning(
     """Check that dose planning, and only it, trains a policy; it excludes the `others`."""
     plans = data.source == PLANNING
     if plans is not (score == "return"):
-        found = f"expected 'return' with the data set '{PLANNING}', and only there, found '{score}'"
-        yield ("validation", "score"), found
+        problem = (
+            f"expected 'return' with the data set '{PLANNING}', and only there, found '{score}'"
+        )
+        yield ("validation", "score"), problem
     if plans and not isinstance(model, LogisticModel | MlpModel):
         yield ("model", "kind"), f"a policy is 'logistic' or 'mlp', found '{model.kind}'"
     if plans and data.prepare.scale:
@@ -161,17 +163,17 @@ def breaks_in_tags(
     tags: Mapping[str, Mapping[str, Sequence[str]]], hospitals: Sequence[str]
 ) -> Iterator[Break]:
     """Check that tags name hospitals, and that a hospital has at most one value per tag."""
-    known = frozenset(hospitals)
+    hospital_names = frozenset(hospitals)
     for tag, values in tags.items():
         seen: dict[str, str] = {}
         for value, names in values.items():
             for word in (tag, value):
                 if not re.match(NAME_PATTERN, word):
-                    wanted = "expected lower-case letters, digits and hyphens"
-                    yield ("tags", tag, value), f"{wanted}, found '{shown(word)}'"
+                    expected = "expected lower-case letters, digits and hyphens"
+                    yield ("tags", tag, value), f"{expected}, found '{shown(word)}'"
             for index, name in enumerate(names):
                 path: Path = ("tags", tag, value, index)
-                yield from unknown_hospital(path, name, known)
+                yield from unknown_hospital(path, name, hospital_names)
                 if name in seen:
                     yield path, f"'{name}' already has the {tag} '{seen[name]}'"
                 seen[name] = value
@@ -196,13 +198,13 @@ def breaks_in_protocol(protocol: ProtocolSection, hospitals: Sequence[str]) -> I
 
 
 def breaks_in_quorum_sets(
-    path: Path, sets: Mapping[str, QuorumSetSection], known: Collection[str]
+    path: Path, sets: Mapping[str, QuorumSetSection], hospitals: Collection[str]
 ) -> Iterator[Break]:
     """Check that quorum sets are well-formed, and name known hospitals."""
     for owner, quorum_set in sets.items():
         if owner != DEFAULT:
-            yield from unknown_hospital((*path, owner), owner, known)
-        yield from _breaks_in_quorum_set((*path, owner), quorum_set, known, set(), 1)
+            yield from unknown_hospital((*path, owner), owner, hospitals)
+        yield from _breaks_in_quorum_set((*path, owner), quorum_set, hospitals, set(), 1)
 
 
 def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterator[Break]:
@@ -214,8 +216,8 @@ def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterato
     elif protocol.quorum is None:
         yield path, "missing; give the quorum size, such as 4"
     elif protocol.quorum > hospital_count:
-        found = f"found {protocol.quorum}: no quorum is possible"
-        yield path, f"expected at most {hospital_count} (all hospitals), {found}"
+        problem = f"found {protocol.quorum}: no quorum is possible"
+        yield path, f"expected at most {hospital_count} (all hospitals), {problem}"
 
 
 def _breaks_in_authority(protocol: ProtocolSection, hospitals: Sequence[str]) -> Iterator[Break]:
@@ -229,7 +231,7 @@ def _breaks_in_authority(protocol: ProtocolSection, hospitals: Sequence[str]) ->
 
 
 def _breaks_in_quorum_set(
-    path: Path, quorum_set: QuorumSetSection, known: Collection[str], seen: set[str], depth: int
+    path: Path, quorum_set: QuorumSetSection, hospitals: Collection[str], seen: set[str], depth: int
 ) -> Iterator[Break]:
     """Check one level and its inner sets; ``seen`` collects the validators of the whole tree."""
     if depth > DEPTH_MAX:
@@ -239,23 +241,23 @@ def _breaks_in_quorum_set(
     if entries == 0:
         yield path, "expected at least one entry in validators or inner_sets"
     elif quorum_set.threshold > entries:
-        wanted = f"expected a threshold from 1 to {entries} (its number of entries)"
-        yield (*path, "threshold"), f"{wanted}, found {quorum_set.threshold}"
+        expected = f"expected a threshold from 1 to {entries} (its number of entries)"
+        yield (*path, "threshold"), f"{expected}, found {quorum_set.threshold}"
     for index, validator in enumerate(quorum_set.validators):
         here = (*path, "validators", index)
-        yield from unknown_hospital(here, validator, known)
+        yield from unknown_hospital(here, validator, hospitals)
         if validator in seen:
             yield here, f"'{validator}' is listed twice in this quorum set"
         seen.add(validator)
     for index, inner in enumerate(quorum_set.inner_sets):
         here = (*path, "inner_sets", index)
-        yield from _breaks_in_quorum_set(here, inner, known, seen, depth + 1)
+        yield from _breaks_in_quorum_set(here, inner, hospitals, seen, depth + 1)
 
 
-def unknown_hospital(path: Path, name: str, known: Collection[str]) -> Iterator[Break]:
+def unknown_hospital(path: Path, name: str, hospitals: Collection[str]) -> Iterator[Break]:
     """Check that a hospital is known."""
-    if name not in known:
-        yield path, f"unknown hospital '{shown(name)}'; {known_as(name, known)}"
+    if name not in hospitals:
+        yield path, f"unknown hospital '{shown(name)}'; {known_as(name, hospitals)}"
 
 
 def repeated(names: Sequence[str]) -> list[int]:

@@ -57,7 +57,7 @@ def withdrawal_rounds(
     for number, each in sorted(enumerate(scenario.withdraw), key=lambda pair: pair[1].from_round):
         home = None if each.hospital is None else scenario.hospitals.index(each.hospital)
         if each.fraction_ppm is None:
-            chosen = _named(scenario, number, index, home)
+            chosen = _find_listed(scenario, number, index, home)
         else:
             arrived = 1 if calendar is None else calendar.arrived(each.from_round)
             current = (index.blocks < arrived) & (rounds == NEVER)
@@ -82,17 +82,21 @@ def listed_ids(withdrawal: Withdrawal, column: str | None) -> Iterator[tuple[str
             yield f"entry {number}", canonical_id(patient)
 
 
-def _named(scenario: Scenario, number: int, index: PatientIndex, home: int | None) -> Rows:
+def _find_listed(scenario: Scenario, number: int, index: PatientIndex, home: int | None) -> Rows:
     """The patients of a list. Where several sites use an id, it means the hospital's own."""
-    known: dict[str, list[int]] = {}
+    patients_by_id: dict[str, list[int]] = {}
     for row in np.unique(index.patients, return_index=True)[1].tolist():
-        known.setdefault(str(index.ids[row]), []).append(row)
+        patients_by_id.setdefault(str(index.ids[row]), []).append(row)
     chosen, column, path = [], scenario.data.patient, ("withdraw", number, "patients")
     for place, patient in listed_ids(scenario.withdraw[number], column):
-        rows = known.get(patient, [])
+        rows = patients_by_id.get(patient, [])
         if not rows:
-            wanted = f"one id per line, or a column '{column}'" if column else f"1 to {len(known)}"
-            raise MisfitError(path, f"{place} names no patient of the data; expected {wanted}")
+            expected = (
+                f"one id per line, or a column '{column}'"
+                if column
+                else f"1 to {len(patients_by_id)}"
+            )
+            raise MisfitError(path, f"{place} names no patient of the data; expected {expected}")
         if scenario.data.partition == "by-site" and scenario.data.wards == 1:
             rows = [row for row in rows if index.homes[row] == home]
             if not rows:

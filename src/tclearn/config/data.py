@@ -143,13 +143,13 @@ def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableS
 
 def remembering() -> Read:
     """Return a reader that caches every data set."""
-    known: dict[str, Dataset] = {}
+    datasets: dict[str, Dataset] = {}
 
     def read(data: DataSection) -> Dataset:
         name = data.model_dump_json(exclude=set(_OF_THE_DIVISION))
-        if name not in known:
-            known[name] = read_data(data)
-        return known[name]
+        if name not in datasets:
+            datasets[name] = read_data(data)
+        return datasets[name]
 
     return read
 
@@ -162,7 +162,7 @@ def check_data(scenario: Scenario, read: Read = read_data) -> None:
         MisfitError: There are too few patients.
     """
     data = scenario.data
-    with _in_its_words():
+    with _as_misfit_error():
         check_rows(read(data), len(scenario.hospitals), _partition(data), fractions_of(data))
 
 
@@ -226,16 +226,20 @@ def division_of(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
         MisfitError: There are too few patients.
     """
     data = scenario.data
-    with _in_its_words():
-        found = divide(dataset, len(scenario.hospitals), _partition(data), fractions_of(data), seed)
-    check_apart(dataset, found)
+    with _as_misfit_error():
+        division = divide(
+            dataset, len(scenario.hospitals), _partition(data), fractions_of(data), seed
+        )
+    check_apart(dataset, division)
     if data.partition == "by-site":
         with suppress(ScenarioError):  # hospitals need not be named after their sites
             of_sites = hospitals_of(dataset.site_names, data.wards)
             if set(of_sites) == set(scenario.hospitals):
                 order = [of_sites.index(hospital) for hospital in scenario.hospitals]
-                return replace(found, hospitals=tuple(found.hospitals[number] for number in order))
-    return found
+                return replace(
+                    division, hospitals=tuple(division.hospitals[number] for number in order)
+                )
+    return division
 
 
 def spec_of(data: DataSection) -> TableSpec | None:
@@ -294,7 +298,7 @@ def fractions_of(data: DataSection) -> Fractions:
 
 
 @contextmanager
-def _in_its_words() -> Iterator[None]:
+def _as_misfit_error() -> Iterator[None]:
     try:
         yield
     except SplitError as error:

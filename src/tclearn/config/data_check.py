@@ -37,7 +37,6 @@ class DataCheck:
     dataset: Dataset
     """The training data."""
     dictionary: Dictionary
-    """Its columns."""
     hospitals: Mapping[str, str]
     """The hospital of each site, if sites are hospitals."""
     first_scenario: str | None = None
@@ -93,42 +92,46 @@ def check_of_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
     if not is_table:
         dataset = read_data(data)
         count = hospital_count(dataset, fractions_of(data))
-        first = _scenario(path.stem, count, {"source": name})
+        first = _propose_scenario(path.stem, count, {"source": name})
         return DataCheck(dataset, dictionary_of(dataset), {}, first)
-    known = data if data.label != _UNKNOWN else data.model_copy(update={"label": None})
-    given = columns_of(known)
-    table = read_table(next(iter(data.files.values()), path), given)
-    return check_of_table(table, path.stem, given, fractions_of(data), name)[0]
+    declared_section = data if data.label != _UNKNOWN else data.model_copy(update={"label": None})
+    declared = columns_of(declared_section)
+    table = read_table(next(iter(data.files.values()), path), declared)
+    return check_of_table(table, path.stem, declared, fractions_of(data), name)[0]
 
 
 def check_of_table(
-    table: "Table", name: str, given: TableSpec, fractions: Fractions, source: str
+    table: "Table", name: str, declared: TableSpec, fractions: Fractions, source: str
 ) -> tuple[DataCheck, TableSpec]:
     """Describe a table with few known column rules, and return the proposed rules.
 
     Args:
         name: The name of the data set.
-        given: The known column rules.
+        declared: The known column rules.
         source: The file name to put into the scenario.
     """
     from tclearn.fl.data.column_inference import proposed  # Arrow loads here
 
-    found = proposed(table, name, given, fractions)
-    described = dictionary_of(found.dataset, [table], found.spec)
-    described = replace(described, remarks=(*described.remarks, *found.remarks))
-    first = _scenario(name, found.hospital_count, {"source": source, **_said(found.spec)})
+    inferred = proposed(table, name, declared, fractions)
+    described = dictionary_of(inferred.dataset, [table], inferred.spec)
+    described = replace(described, remarks=(*described.remarks, *inferred.remarks))
+    first = _propose_scenario(
+        name, inferred.hospital_count, {"source": source, **_as_scenario_keys(inferred.spec)}
+    )
     names: Mapping[str, str] = {}
-    if found.hospital_count is None:
+    if inferred.hospital_count is None:
         try:
-            sites = found.dataset.site_names
+            sites = inferred.dataset.site_names
             names = dict(zip(sites, hospitals_of(sites, 1), strict=True))
         except ScenarioError as error:
             described = replace(described, remarks=(*described.remarks, str(error)))
-            first = _scenario(name, 2, {"source": source, **_said(found.spec)})
-    return DataCheck(found.dataset, described, names, first), found.spec
+            first = _propose_scenario(
+                name, 2, {"source": source, **_as_scenario_keys(inferred.spec)}
+            )
+    return DataCheck(inferred.dataset, described, names, first), inferred.spec
 
 
-def _said(spec: TableSpec) -> dict[str, Any]:
+def _as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
     """Return the column rules as scenario keys, omitting empty ones."""
     label: Any = spec.label
     if spec.positive:
@@ -141,7 +144,7 @@ def _said(spec: TableSpec) -> dict[str, Any]:
         "units": spec.units,
         "dates": spec.dates,
     }
-    said = {
+    keys = {
         "label": label,
         "site": spec.site,
         "patient": spec.patient,
@@ -151,17 +154,17 @@ def _said(spec: TableSpec) -> dict[str, Any]:
         "decimal": spec.decimal,
         "encoding": spec.encoding,
     }
-    return {key: value for key, each in said.items() if (value := _short(each))}
+    return {key: value for key, each in keys.items() if (value := _compact(each))}
 
 
-def _short(value: Any) -> Any:
+def _compact(value: Any) -> Any:
     """Return a value in its YAML form, without empty entries."""
     if isinstance(value, Mapping):
-        return {key: short for key, each in value.items() if (short := _short(each))}
+        return {key: short for key, each in value.items() if (short := _compact(each))}
     return list(value) if isinstance(value, tuple) else value
 
 
-def _scenario(name: str, hospital_count: int | None, data: Mapping[str, Any]) -> str:
+def _propose_scenario(name: str, hospital_count: int | None, data: Mapping[str, Any]) -> str:
     """Return a scenario that trains on the data; empty if there are too few patients."""
     if hospital_count == 0:
         return ""

@@ -279,8 +279,8 @@ def breaks_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]
         if not str(file).lower().endswith(DATA_SUFFIXES):
             yield ("data", "source", site), of_no_kind(str(file))
     if data.encoding is not None and not is_encoding(data.encoding):
-        found = f"found '{data.encoding}'"
-        yield ("data", "encoding"), f"expected an encoding such as cp1252 or utf-16, {found}"
+        actual = f"found '{data.encoding}'"
+        yield ("data", "encoding"), f"expected an encoding such as cp1252 or utf-16, {actual}"
     is_table = suffixes <= set(TABLE_SUFFIXES)
     if is_table and data.label is None:
         yield ("data", "label"), "missing; name the label column of the file"
@@ -298,7 +298,7 @@ def of_no_kind(file: str) -> str:
 
 def of_tables(data: DataSection) -> dict[str, Any]:
     """The column keys that are set, with their values."""
-    said = {
+    keys = {
         "label": data.label,
         "site": data.site,
         "patient": data.patient,
@@ -307,4 +307,4 @@ def of_tables(data: DataSection) -> dict[str, Any]:
         "decimal": data.decimal,
         "encoding": data.encoding,
     }
-    return {key: value for key, value in said.items() if value is not None}
+    return {key: value for key, value in keys.items() if value is not None}

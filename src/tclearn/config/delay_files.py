@@ -43,8 +43,8 @@ def read_delays(path: Path) -> tuple[int, ...]:
         head = []
     rows = [line for line in lines[len(head) :] if line.text]
     if not 1 <= len(rows) <= DELAYS_MAX:
-        found = "more" if rows else "0"
-        raise ScenarioError(f"{path}: expected 1 to {DELAYS_MAX} delays, found {found}")
+        count = "more" if rows else "0"
+        raise ScenarioError(f"{path}: expected 1 to {DELAYS_MAX} delays, found {count}")
     layout, cells, delays = _Layout(), [], []
     try:
         for line in head:
@@ -73,8 +73,10 @@ class _Layout(NamedTuple):
     def column(self) -> int | None:
         """The index of the delays; None if the names do not identify one."""
         named = [index for index, name in enumerate(self.names) if name] or [0]
-        found = [index for index in named if len(named) == 1 or _DELAY.search(self.names[index])]
-        return found[0] if len(found) == 1 else None
+        candidates = [
+            index for index in named if len(named) == 1 or _DELAY.search(self.names[index])
+        ]
+        return candidates[0] if len(candidates) == 1 else None
 
     def cell(self, text: str) -> str:
         """Return the cell of a line that contains the delay."""

@@ -17,22 +17,22 @@ from pydantic import BaseModel
 
 def describe(section: type[BaseModel], properties: dict[str, Any]) -> None:
     """Give each of a section's keys without a description the docstring of its field."""
-    found = ChainMap(*map(_docstrings, section.__mro__))
+    docstrings = ChainMap(*map(_docstrings, section.__mro__))
     for name, field in section.model_fields.items():
-        if name in found and (key := field.alias or name) in properties:
-            properties[key].setdefault("description", found[name])
+        if name in docstrings and (key := field.alias or name) in properties:
+            properties[key].setdefault("description", docstrings[name])
 
 
 @cache
 def _docstrings(section: type) -> dict[str, str]:
     """The docstrings of the fields that a class itself declares."""
-    found: dict[str, str] = {}
+    docstrings: dict[str, str] = {}
     if issubclass(section, BaseModel) and section is not BaseModel:
         (definition,) = ast.parse(dedent(inspect.getsource(section))).body
         for pair in pairwise(ast.iter_child_nodes(definition)):
             match pair:
                 case ast.AnnAssign(target=ast.Name(id=name)), ast.Expr(ast.Constant(str(text))):
-                    found[name] = inspect.cleandoc(text)
+                    docstrings[name] = inspect.cleandoc(text)
                 case _:
                     pass
-    return found
+    return docstrings

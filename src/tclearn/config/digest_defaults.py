@@ -18,8 +18,8 @@ LaterKeys: TypeAlias = Mapping[type[Section], Mapping[str, object]]
 def later_keys(table: LaterKeys) -> LaterKeys:
     """Return the table; a key that its section does not have is a `LookupError`."""
     for section, keys in table.items():
-        known = {field.alias or name for name, field in section.model_fields.items()}
-        if unknown := keys.keys() - known:
+        section_keys = {field.alias or name for name, field in section.model_fields.items()}
+        if unknown := keys.keys() - section_keys:
             raise LookupError(f"{section.__name__} has no key '{min(unknown)}'")
     return table
 

@@ -46,7 +46,6 @@ class Document:
     """The name of the file in messages."""
 
     tree: dict[str, Tree] = field(default_factory=dict)
-    """The values."""
 
     lines: dict[YamlPath, int] = field(default_factory=dict)
     """The line of each key and list entry, from 1."""
@@ -163,7 +162,7 @@ def _no_dots(_: YamlPath) -> bool:
 
 def override(
     document: Document,
-    given: Sequence[str],
+    settings: Sequence[str],
     grammar: Grammar,
     example: str,
     has_dots: Callable[[YamlPath], bool] = _no_dots,
@@ -171,7 +170,7 @@ def override(
     """Apply command-line overrides; missing parent sections are created from the defaults.
 
     Args:
-        given: Settings such as ``protocol.rule=majority``, with the value in YAML.
+        settings: Settings such as ``protocol.rule=majority``, with the value in YAML.
         grammar: The JSON Schema, which knows the defaults.
         example: A sample setting for error messages.
         has_dots: Whether the keys of the mapping at a path are dotted paths, as in a sweep.
@@ -179,9 +178,9 @@ def override(
     Raises:
         ScenarioError: A setting is malformed, or its path cannot be set.
     """
-    if len(given) > OVERRIDES_MAX:
-        raise ScenarioError(f"--set: expected at most {OVERRIDES_MAX}, found {len(given)}")
-    for setting in given:
+    if len(settings) > OVERRIDES_MAX:
+        raise ScenarioError(f"--set: expected at most {OVERRIDES_MAX}, found {len(settings)}")
+    for setting in settings:
         key, equals, text = setting.partition("=")
         key, text = formed(key), '","' if text.strip() == "," else text.lstrip("\u00a0")
         place = f"--set {shown(without_ids(setting))}"
@@ -244,7 +243,9 @@ class _Setter:
             container[step] = value
         else:
             raise self._no_container(container, path)
-        for below in [known for known in self._document.lines if known[: len(path)] == path]:
+        for below in [
+            recorded for recorded in self._document.lines if recorded[: len(path)] == path
+        ]:
             del self._document.lines[below]
         self._document.overrides[path] = self._place
 
@@ -277,13 +278,13 @@ class _Setter:
         if not entries:
             raise ScenarioError(f"{where}: the list is empty; it has no entry to set")
         if not (step.isascii() and step.isdigit() and len(step) < 10 and int(step) < len(entries)):
-            wanted = f"an index from 0 to {len(entries) - 1}"
-            raise ScenarioError(f"{where}: expected {wanted}, found '{step}'")
+            expected = f"an index from 0 to {len(entries) - 1}"
+            raise ScenarioError(f"{where}: expected {expected}, found '{step}'")
         return int(step)
 
-    def _no_container(self, found: Tree, path: YamlPath) -> ScenarioError:
+    def _no_container(self, actual: Tree, path: YamlPath) -> ScenarioError:
         return ScenarioError(
-            f"{self._place}: {dotted(path)}: expected a mapping or a list, found {kind_of(found)}"
+            f"{self._place}: {dotted(path)}: expected a mapping or a list, found {kind_of(actual)}"
         )
 
 
@@ -304,18 +305,18 @@ def anchor(document: Document, files: Mapping[YamlPath, tuple[str, ...]], folder
             file, name = file_part(value) if isinstance(value, str) else ("", "")
             if file.lower().endswith(suffixes):
                 base = Path() if document.set_on_command_line(path) else folder
-                found = str(_located(base, file))
-                if value.isprintable() and not found.isprintable():
+                absolute = str(_resolve_path(base, file))
+                if value.isprintable() and not absolute.isprintable():
                     raise ScenarioError(
                         f"{document.place(path)}: {dotted(path)}: the name of its folder is not "
-                        f"printable text: {shown(str(Path(found).parent))}; rename the folder"
+                        f"printable text: {shown(str(Path(absolute).parent))}; rename the folder"
                     )
-                section[path[-1]] = found + name
+                section[path[-1]] = absolute + name
     for key, value in document.tree.items():
-        document.tree[key] = _formed(key, value)
+        document.tree[key] = _normalise(key, value)
 
 
-def _located(folder: Path, value: str) -> Path:
+def _resolve_path(folder: Path, value: str) -> Path:
     """Resolve a path: expand `~`, and match names that store `é` as two characters."""
     path = (folder / (Path(value).expanduser() if value.startswith("~/") else value)).absolute()
     if value.isascii() or exists(path):
@@ -330,14 +331,14 @@ def _located(folder: Path, value: str) -> Path:
     return there
 
 
-def _formed(key: object, value: Tree) -> Tree:
+def _normalise(key: object, value: Tree) -> Tree:
     """Normalise the text in a value, except paths and the keys in `VERBATIM_KEYS`."""
     if key in VERBATIM_KEYS:
         return value
     if isinstance(value, dict):
-        return {name: _formed(name, each) for name, each in value.items()}
+        return {name: _normalise(name, each) for name, each in value.items()}
     if isinstance(value, list):
-        return [_formed(key, each) for each in value]
+        return [_normalise(key, each) for each in value]
     return formed(value) if isinstance(value, str) and not value.startswith("/") else value
 
 
@@ -368,9 +369,9 @@ def matches(tree: Any, pattern: YamlPath) -> Iterator[YamlPath]:
         steps = indices if step == "*" else [i for i in indices if i == step]
     else:
         return
-    for taken in steps:
-        for path in matches(tree[taken], tuple(below)):
-            yield (taken, *path)
+    for key in steps:
+        for path in matches(tree[key], tuple(below)):
+            yield (key, *path)
 
 
 def at(tree: Any, path: YamlPath) -> Any:
@@ -382,13 +383,13 @@ def at(tree: Any, path: YamlPath) -> Any:
 
 def report(document: Document, error: ValidationError, grammar: Grammar) -> str:
     """Format the errors of a document, in the order of their lines."""
-    found = sorted(sentences(error, grammar), key=lambda item: document.line(item[0]))
+    problems = sorted(sentences(error, grammar), key=lambda item: document.line(item[0]))
     lines = [
         f"{document.place(path)}: {dotted(path)}: {sentence}"
-        for path, sentence in found[:ERRORS_MAX]
+        for path, sentence in problems[:ERRORS_MAX]
     ]
-    if len(found) > ERRORS_MAX:
-        lines.append(f"{document.file}: {len(found) - ERRORS_MAX} more")
+    if len(problems) > ERRORS_MAX:
+        lines.append(f"{document.file}: {len(problems) - ERRORS_MAX} more")
     return "\n".join(lines)
 
 

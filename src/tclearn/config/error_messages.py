@@ -32,13 +32,16 @@ def sentences(error: ValidationError, grammar: Grammar) -> Iterator[Break]:
         if kind == "too_short" and len(details["input"]) >= details["ctx"]["min_length"]:
             continue  # pydantic does not count invalid entries, which get their own message
         if kind == "extra_forbidden":
-            yield path, _unknown_key(str(path[-1]), _known_keys(path, details["loc"], grammar))
+            yield (
+                path,
+                _describe_unknown_key(str(path[-1]), _allowed_keys(path, details["loc"], grammar)),
+            )
         elif kind == "missing":
-            yield path, _missing(schemas)
+            yield path, _describe_missing(schemas)
         elif kind in ("union_tag_invalid", "union_tag_not_found"):
-            yield _wrong_tag(path, details, schemas)
+            yield _describe_wrong_tag(path, details, schemas)
         else:
-            yield path, _PHRASES.get(kind, _as_pydantic_says)(details)
+            yield path, _PHRASES.get(kind, _use_pydantic_message)(details)
 
 
 def default_at(path: Path, grammar: Grammar) -> object:
@@ -47,54 +50,58 @@ def default_at(path: Path, grammar: Grammar) -> object:
     return next((schema["default"] for schema in schemas if "default" in schema), None)
 
 
-def _unknown_key(key: str, known: list[str]) -> str:
-    return "unknown key" + (suggestion(key, known) or f"; known names: {', '.join(known)}")
+def _describe_unknown_key(key: str, keys: list[str]) -> str:
+    return "unknown key" + (suggestion(key, keys) or f"; known names: {', '.join(keys)}")
 
 
-def _known_keys(path: Path, loc: Path, grammar: Grammar) -> list[str]:
+def _allowed_keys(path: Path, loc: Path, grammar: Grammar) -> list[str]:
     _, parents = _follow(loc[:-1], grammar)
     taken = {str(path[-1])}
     return [key for parent in parents for key in parent.get("properties", ()) if key not in taken]
 
 
-def _missing(schemas: list[Grammar]) -> str:
-    said = next((schema["description"] for schema in schemas if "description" in schema), "")
-    return f"missing; {said[:1].lower()}{said[1:].rstrip('.')}" if said else "missing"
+def _describe_missing(schemas: list[Grammar]) -> str:
+    description = next((schema["description"] for schema in schemas if "description" in schema), "")
+    return (
+        f"missing; {description[:1].lower()}{description[1:].rstrip('.')}"
+        if description
+        else "missing"
+    )
 
 
-def _wrong_tag(path: Path, details: ErrorDetails, schemas: list[Grammar]) -> Break:
+def _describe_wrong_tag(path: Path, details: ErrorDetails, schemas: list[Grammar]) -> Break:
     """Describe an error in the key that selects the kind of a section."""
     key = details["ctx"]["discriminator"].strip("'")
-    known = [
+    tags = [
         tag
         for schema in schemas
         if schema.get("discriminator", {}).get("propertyName") == key
         for tag in schema["discriminator"]["mapping"]
     ]
-    found = details["input"]
-    if not isinstance(found, dict) or key not in found:
-        return (*path, key), f"missing; expected {_one_of(known)}"
-    return (*path, key), _not_one_of(known, found[key])
+    actual = details["input"]
+    if not isinstance(actual, dict) or key not in actual:
+        return (*path, key), f"missing; expected {_one_of(tags)}"
+    return (*path, key), _not_one_of(tags, actual[key])
 
 
-def _one_of(known: list[str]) -> str:
+def _one_of(choices: list[str]) -> str:
     """List the allowed names; `own` means a user's file."""
-    names = [each for each in known if each != "own"]
-    found = names[0] if len(names) == 1 else f"one of {', '.join(names)}"
-    return found if len(names) == len(known) else f"{found}, or a Python file of your own"
+    names = [each for each in choices if each != "own"]
+    listing = names[0] if len(names) == 1 else f"one of {', '.join(names)}"
+    return listing if len(names) == len(choices) else f"{listing}, or a Python file of your own"
 
 
-def _not_one_of(known: list[str], found: object) -> str:
-    advice = suggestion(found, known) if isinstance(found, str) else ""
-    return f"expected {_one_of(known)}, found {kind_of(found)}{advice}"
+def _not_one_of(choices: list[str], actual: object) -> str:
+    advice = suggestion(actual, choices) if isinstance(actual, str) else ""
+    return f"expected {_one_of(choices)}, found {kind_of(actual)}{advice}"
 
 
-def _literal(details: ErrorDetails) -> str:
-    known = re.findall(r"'([^']*)'", details["ctx"]["expected"])
-    return _not_one_of(known, details["input"])
+def _describe_literal(details: ErrorDetails) -> str:
+    choices = re.findall(r"'([^']*)'", details["ctx"]["expected"])
+    return _not_one_of(choices, details["input"])
 
 
-def _expected(what: str) -> Callable[[ErrorDetails], str]:
+def _describe_expected(what: str) -> Callable[[ErrorDetails], str]:
     """Describe an error by the expected value; ``{…}`` is a limit from the error's context."""
 
     def phrase(details: ErrorDetails) -> str:
@@ -107,44 +114,44 @@ def _expected(what: str) -> Callable[[ErrorDetails], str]:
     return phrase
 
 
-def _length(bound: str, limit: str) -> Callable[[ErrorDetails], str]:
+def _describe_length(bound: str, limit: str) -> Callable[[ErrorDetails], str]:
     """Describe a text or a list that is too long or too short."""
 
     def phrase(details: ErrorDetails) -> str:
-        found, count = details["input"], details["ctx"][limit]
-        one, more = ("character", "characters") if isinstance(found, str) else ("entry", "entries")
-        return f"expected at {bound} {count} {one if count == 1 else more}, found {len(found)}"
+        actual, count = details["input"], details["ctx"][limit]
+        one, more = ("character", "characters") if isinstance(actual, str) else ("entry", "entries")
+        return f"expected at {bound} {count} {one if count == 1 else more}, found {len(actual)}"
 
     return phrase
 
 
-def _as_pydantic_says(details: ErrorDetails) -> str:
+def _use_pydantic_message(details: ErrorDetails) -> str:
     return f"{details['msg'][:1].lower()}{details['msg'][1:]}, found {kind_of(details['input'])}"
 
 
 _PHRASES: Final[Mapping[str, Callable[[ErrorDetails], str]]] = {
     "sentence": lambda details: str(details["ctx"]["sentence"]),
-    "literal_error": _literal,
-    "int_type": _expected("a whole number"),
-    "float_type": _expected("a number"),
-    "finite_number": _expected("a finite number"),
-    "string_type": _expected("text"),
-    "tuple_type": _expected("a list"),
-    "model_type": _expected("a mapping of keys to values"),
-    "model_attributes_type": _expected("a mapping of keys to values"),
-    "mapping_type": _expected("a mapping of keys to values"),
-    "dict_type": _expected("a mapping of keys to values"),
-    "greater_than": _expected("more than {gt}"),
-    "greater_than_equal": _expected("at least {ge}"),
-    "less_than": _expected("less than {lt}"),
-    "less_than_equal": _expected("at most {le}"),
-    "string_pattern_mismatch": _expected(
+    "literal_error": _describe_literal,
+    "int_type": _describe_expected("a whole number"),
+    "float_type": _describe_expected("a number"),
+    "finite_number": _describe_expected("a finite number"),
+    "string_type": _describe_expected("text"),
+    "tuple_type": _describe_expected("a list"),
+    "model_type": _describe_expected("a mapping of keys to values"),
+    "model_attributes_type": _describe_expected("a mapping of keys to values"),
+    "mapping_type": _describe_expected("a mapping of keys to values"),
+    "dict_type": _describe_expected("a mapping of keys to values"),
+    "greater_than": _describe_expected("more than {gt}"),
+    "greater_than_equal": _describe_expected("at least {ge}"),
+    "less_than": _describe_expected("less than {lt}"),
+    "less_than_equal": _describe_expected("at most {le}"),
+    "string_pattern_mismatch": _describe_expected(
         "lower-case letters, digits and '-', starting with a letter"
     ),
-    "string_too_short": _length("least", "min_length"),
-    "string_too_long": _length("most", "max_length"),
-    "too_short": _length("least", "min_length"),
-    "too_long": _length("most", "max_length"),
+    "string_too_short": _describe_length("least", "min_length"),
+    "string_too_long": _describe_length("most", "max_length"),
+    "too_short": _describe_length("least", "min_length"),
+    "too_long": _describe_length("most", "max_length"),
 }
 
 
@@ -170,7 +177,9 @@ def _follow(loc: Path, grammar: Grammar) -> tuple[Path, list[Grammar]]:
                 continue  # the tag of a union: in brackets, or its members are not mappings
             path.append(step)
             chosen = [below for schema in schemas for below in _below(schema, step)]
-        schemas = [found for schema in chosen for found in _alternatives(schema, grammar)]
+        schemas = [
+            alternative for schema in chosen for alternative in _alternatives(schema, grammar)
+        ]
     return tuple(path), schemas
 
 
@@ -178,12 +187,12 @@ def _alternatives(schema: Grammar | str, grammar: Grammar) -> list[Grammar]:
     """Return a schema, or the target of a reference, with all its alternatives."""
     if isinstance(schema, str):
         schema = {"$ref": schema}
-    found = [schema]
+    schemas = [schema]
     if "$ref" in schema:
-        found += _alternatives(grammar["$defs"][schema["$ref"].rpartition("/")[2]], grammar)
+        schemas += _alternatives(grammar["$defs"][schema["$ref"].rpartition("/")[2]], grammar)
     for choice in (*schema.get("anyOf", ()), *schema.get("oneOf", ())):
-        found += _alternatives(choice, grammar)
-    return found
+        schemas += _alternatives(choice, grammar)
+    return schemas
 
 
 def _below(schema: Grammar, step: str | int) -> Iterator[Grammar]:

@@ -19,9 +19,9 @@ def shown(text: str) -> str:
     return escaped if len(escaped) <= SHOWN_MAX else escaped[: SHOWN_MAX - 1] + "…"
 
 
-def suggestion(found: str, known: Iterable[str]) -> str:
+def suggestion(typed: str, names: Iterable[str]) -> str:
     """Return the end of a message that proposes the closest known name; empty if none is close."""
-    near = get_close_matches(found, known, n=1)
+    near = get_close_matches(typed, names, n=1)
     return f"; did you mean '{near[0]}'?" if near else ""
 
 

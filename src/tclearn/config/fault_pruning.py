@@ -46,7 +46,7 @@ def fitted(document: Document, grammar: Grammar) -> Scenario:
     whole = _as_in_file(document)
     _name_hospitals(document)
     if _is_smaller(document):
-        _expect_less(document)
+        _relax_expectations(document)
     left_out: list[str] = []
     while True:
         try:
@@ -55,13 +55,13 @@ def fitted(document: Document, grammar: Grammar) -> Scenario:
             wrong = _beyond(document, whole, error, grammar)
             if not wrong:
                 raise
-            entries = sorted(_shortened(document, wrong), key=lambda entry: (entry[0], entry[1]))
-            left_out += [_described(document, entry) for entry in entries]
+            entries = sorted(_shorten(document, wrong), key=lambda entry: (entry[0], entry[1]))
+            left_out += [_describe(document, entry) for entry in entries]
             _remove(document, entries)
         else:
             break
     if left_out:
-        _tell(document, left_out)
+        _warn(document, left_out)
     return scenario
 
 
@@ -83,16 +83,16 @@ def _size(key: str, value: "Tree | None") -> int:
     return value if isinstance(value, int) else _ROUNDS
 
 
-def _expect_less(document: Document) -> None:
+def _relax_expectations(document: Document) -> None:
     """Expect any status where the file expects a violated or undecided invariant."""
-    found = document.tree.get("expect")
-    if isinstance(found, dict):
+    expectations = document.tree.get("expect")
+    if isinstance(expectations, dict):
         document.tree["expect"] = {
             invariant: verdict
             if verdict not in ("violated", "undecided")
             or document.set_on_command_line(("expect", invariant))
             else "any"
-            for invariant, verdict in found.items()
+            for invariant, verdict in expectations.items()
         }
 
 
@@ -114,7 +114,7 @@ def _beyond(
     document: Document, whole: Document, error: ValidationError, grammar: Grammar
 ) -> _Wrong:
     """The errors caused by an overridden size; empty if there are other errors too."""
-    wrong = _by_entry(error, grammar)
+    wrong = _group_by_entry(error, grammar)
     if (
         not _changed(document)
         or any(section not in _SECTIONS for section, *_ in wrong)
@@ -129,11 +129,11 @@ def _beyond(
     return wrong
 
 
-def _by_entry(error: ValidationError, grammar: Grammar) -> _Wrong:
-    found: dict[YamlPath, set[YamlPath]] = {}
+def _group_by_entry(error: ValidationError, grammar: Grammar) -> _Wrong:
+    by_entry: dict[YamlPath, set[YamlPath]] = {}
     for path, _ in sentences(error, grammar):
-        found.setdefault(path[:2], set()).add(path[2:])
-    return found
+        by_entry.setdefault(path[:2], set()).add(path[2:])
+    return by_entry
 
 
 def _wrong_in_file(whole: Document, grammar: Grammar) -> _Wrong:
@@ -142,11 +142,11 @@ def _wrong_in_file(whole: Document, grammar: Grammar) -> _Wrong:
     try:
         Scenario.model_validate(whole.tree)
     except ValidationError as error:
-        return _by_entry(error, grammar)
+        return _group_by_entry(error, grammar)
     return {}
 
 
-def _shortened(document: Document, wrong: _Wrong) -> Iterator[YamlPath]:
+def _shorten(document: Document, wrong: _Wrong) -> Iterator[YamlPath]:
     """Let entries that only end too late last until the end of the run; yield the others."""
     for entry, paths in wrong.items():
         if paths == {("until_round",)}:
@@ -155,22 +155,22 @@ def _shortened(document: Document, wrong: _Wrong) -> Iterator[YamlPath]:
             yield entry
 
 
-def _described(document: Document, entry: YamlPath) -> str:
-    found: Any = at(document.tree, entry)
-    words = [shown(str(found[key])) for key in ("kind", "hospital") if key in found]
-    words = words if "kind" in found else [str(entry[0]), *words]
+def _describe(document: Document, entry: YamlPath) -> str:
+    fields: Any = at(document.tree, entry)
+    words = [shown(str(fields[key])) for key in ("kind", "hospital") if key in fields]
+    words = words if "kind" in fields else [str(entry[0]), *words]
     return f"{' of '.join(words)} ({document.place(entry)})"
 
 
 def _remove(document: Document, beyond: Collection[YamlPath]) -> None:
     for section in {str(section) for section, *_ in beyond}:
         entries: Any = document.tree[section]
-        kept = [index for index in range(len(entries)) if (section, index) not in beyond]
-        document.tree[section] = [entries[index] for index in kept]
-        keep_places(document, section, kept)
+        remaining = [index for index in range(len(entries)) if (section, index) not in beyond]
+        document.tree[section] = [entries[index] for index in remaining]
+        keep_places(document, section, remaining)
 
 
-def _tell(document: Document, left_out: Sequence[str]) -> None:
+def _warn(document: Document, left_out: Sequence[str]) -> None:
     settings = " and ".join(document.overrides[key,] for key in _changed(document))
     more = [f"{len(left_out) - _NAMED_MAX} more"] if len(left_out) > _NAMED_MAX else []
     names = ", ".join([*left_out[:_NAMED_MAX], *more])

@@ -119,30 +119,30 @@ def _quantity(parse: Callable[[str], int], kind: str, example: str) -> BeforeVal
 
 def _read_fraction(value: object) -> int:
     if isinstance(value, bool) or not isinstance(value, (int, float, str)):
-        wanted = "expected a fraction from 0 to 1, such as 0.05 or 5 %"
-        raise refusal(f"{wanted}, found {kind_of(value)}")
+        expected = "expected a fraction from 0 to 1, such as 0.05 or 5 %"
+        raise refusal(f"{expected}, found {kind_of(value)}")
     try:
         return units.parse_fraction(value)
     except ScenarioError as error:
         raise refusal(str(error)) from None
 
 
-def _above_zero(value: int) -> int:
+def _check_above_zero(value: int) -> int:
     if value == 0:
         raise refusal("expected more than zero")
     return value
 
 
-def _inside(fraction_ppm: int) -> int:
+def _check_open_fraction(fraction_ppm: int) -> int:
     if not 0 < fraction_ppm < units.PPM:
         raise refusal("expected a fraction above 0 and below 1")
     return fraction_ppm
 
 
-def _a_part(fraction_ppm: int) -> int:
+def _check_part(fraction_ppm: int) -> int:
     if not 0 < fraction_ppm <= PART_MAX_PPM:
-        most, found = units.format_fraction(PART_MAX_PPM), units.format_fraction(fraction_ppm)
-        raise refusal(f"expected a fraction above 0 and at most {most}, found {found}")
+        most, actual = units.format_fraction(PART_MAX_PPM), units.format_fraction(fraction_ppm)
+        raise refusal(f"expected a fraction above 0 and at most {most}, found {actual}")
     return fraction_ppm
 
 
@@ -189,12 +189,12 @@ DurationUs: TypeAlias = Annotated[
     PlainSerializer(units.format_duration, return_type=str, when_used="json"),
     WithJsonSchema(_DURATION_SCHEMA),
 ]
-PositiveDurationUs: TypeAlias = Annotated[DurationUs, AfterValidator(_above_zero)]
+PositiveDurationUs: TypeAlias = Annotated[DurationUs, AfterValidator(_check_above_zero)]
 
 BandwidthBitsPerS: TypeAlias = Annotated[
     int,
     _quantity(units.parse_bandwidth, "bandwidth", "20 Mbit/s"),
-    AfterValidator(_above_zero),
+    AfterValidator(_check_above_zero),
     PlainSerializer(units.format_bandwidth, return_type=str, when_used="json"),
     WithJsonSchema(_BANDWIDTH_SCHEMA),
 ]
@@ -205,8 +205,8 @@ FractionPpm: TypeAlias = Annotated[
     PlainSerializer(units.format_fraction, return_type=str, when_used="json"),
     WithJsonSchema(_FRACTION_SCHEMA),
 ]
-OpenFractionPpm: TypeAlias = Annotated[FractionPpm, AfterValidator(_inside)]
-PartPpm: TypeAlias = Annotated[FractionPpm, AfterValidator(_a_part)]
+OpenFractionPpm: TypeAlias = Annotated[FractionPpm, AfterValidator(_check_open_fraction)]
+PartPpm: TypeAlias = Annotated[FractionPpm, AfterValidator(_check_part)]
 
 HealUs: TypeAlias = Annotated[
     DurationUs | None,

@@ -14,10 +14,10 @@ STUDIES: Final = SCENARIOS / "studies"
 """The folder of the studies."""
 
 SCENARIO_SCHEMA: Final = SCENARIOS / "schema" / "scenario.schema.json"
-"""The JSON Schema of scenario files, as `scenario.load.json_schema` gives it."""
+"""The JSON Schema of scenario files, as `load.json_schema` gives it."""
 
 STUDY_SCHEMA: Final = SCENARIOS / "schema" / "study.schema.json"
-"""That of study files, as `studies.schema.json_schema` gives it."""
+"""The JSON Schema of study files, as `studies.schema.json_schema` gives it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,25 +25,22 @@ class LibraryEntry:
     """A scenario or a study that ships with tclearn."""
 
     name: str
-    """Its name."""
-
     description: str
-    """Its one-line description."""
-
     path: Path
-    """Its file."""
 
 
 def entries(library: Path) -> Sequence[LibraryEntry]:
     """Return the entries of a library, sorted by name."""
-    found = []
+    listing = []
     for path in sorted(library.glob("*.yaml"), key=lambda path: path.stem):
         line = re.search(r"^description: (.*)$", path.read_text("utf-8"), re.MULTILINE)
-        written = line[1] if line else ""
+        raw_description = line[1] if line else ""
         # A quoted scalar of YAML in double quotes is a string of JSON, too.
-        description = json.loads(written) if written.startswith('"') else written
-        found.append(LibraryEntry(path.stem, description, path))
-    return tuple(found)
+        description = (
+            json.loads(raw_description) if raw_description.startswith('"') else raw_description
+        )
+        listing.append(LibraryEntry(path.stem, description, path))
+    return tuple(listing)
 
 
 def read_schema(path: Path) -> dict[str, Any]:

@@ -102,7 +102,7 @@ def parse(
 def scenario_from(document: Document, overrides: Sequence[str] = ()) -> Scenario:
     """Apply overrides to a document, make its paths absolute, and check it."""
     with document.locating():
-        return check(_completed(document, overrides))
+        return check(_complete(document, overrides))
 
 
 def check(document: Document) -> Scenario:
@@ -163,11 +163,11 @@ def _name_hospitals(document: Document) -> None:
 def _check_data(document: Document, scenario: Scenario) -> None:
     for site, stated in scenario.data.digests.items():
         file = scenario.data.files[site]
-        found = sha256(read_bytes(file, str(file), FILE_SIZE_MAX)).hex()
-        if found != stated:
+        actual = sha256(read_bytes(file, str(file), FILE_SIZE_MAX)).hex()
+        if actual != stated:
             path: YamlPath = ("data", "sha256", *filter(None, (site,)))
             where = f"{document.place(path)}: {dotted(path)}"
-            raise ScenarioError(f"{where}: expected {stated}, found {found} of '{file}'")
+            raise ScenarioError(f"{where}: expected {stated}, found {actual} of '{file}'")
 
 
 def validated(document: Document) -> Scenario:
@@ -189,8 +189,8 @@ def library() -> Sequence[LibraryEntry]:
 
 def resolved(scenario: Scenario) -> dict[str, Any]:
     """Return a scenario in its file form, with every default spelled out in its units."""
-    found: dict[str, Any] = without_none(scenario.model_dump(mode="json"))
-    return found
+    fields: dict[str, Any] = without_none(scenario.model_dump(mode="json"))
+    return fields
 
 
 def resolved_yaml(scenario: Scenario) -> str:
@@ -212,10 +212,12 @@ def scenario_digest(scenario: Scenario) -> Digest:
     drop_unused(scenario, fields)
     for path, file in files_of(scenario):
         stated = scenario.data.digests.get(site_of(path)) if is_data(path) else None
-        found = sha256(content(file, FILE_SIZE_MAX)) if stated is None else bytes.fromhex(stated)
+        file_digest = (
+            sha256(content(file, FILE_SIZE_MAX)) if stated is None else bytes.fromhex(stated)
+        )
         section = at(fields, path[:-1])
         _, name = file_part(section[path[-1]])
-        section[path[-1]] = ["sha256", found, *([name[1:]] if name else [])]
+        section[path[-1]] = ["sha256", file_digest, *([name[1:]] if name else [])]
     return digest(DIGEST_LABEL, fields)
 
 
@@ -242,10 +244,10 @@ def grammar() -> dict[str, Any]:
 
 def document_of(text: str, name: str, folder: Path, overrides: Sequence[str] = ()) -> Document:
     """Like `parse`, without checking the values."""
-    return _completed(read_document(text, name, _WHAT, folder), overrides)
+    return _complete(read_document(text, name, _WHAT, folder), overrides)
 
 
-def _completed(document: Document, overrides: Sequence[str]) -> Document:
+def _complete(document: Document, overrides: Sequence[str]) -> Document:
     override(document, overrides, grammar(), "protocol.rule=majority")
     drop_proofs(document)
     anchor(document, FILES, document.folder)
@@ -300,8 +302,8 @@ def _check_adversaries(scenario: Scenario) -> None:
         if not isinstance(fault, OwnLie) or not isinstance(own(fault.file, *LIARS).made, type):
             continue
         if fault.from_round != 1 or fault.until_round is not None:
-            wanted = "a stateful adversary chooses when it acts; remove the rounds"
-            raise MisfitError(("faults", index), wanted)
+            problem = "a stateful adversary chooses when it acts; remove the rounds"
+            raise MisfitError(("faults", index), problem)
         first = first or fault.file
         if fault.file != first:
             names = " and ".join(Path(each).name for each in (first, fault.file))

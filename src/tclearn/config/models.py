@@ -14,11 +14,11 @@ PARAMETERS_MAX: Final = 100_000_000
 """The most parameters of a model, as in `fl.model`."""
 
 
-def _learnable(hidden: tuple[int, ...]) -> tuple[int, ...]:
+def _check_size(hidden: tuple[int, ...]) -> tuple[int, ...]:
     count = sum(map(mul, hidden, hidden[1:]))
     if count > PARAMETERS_MAX:
-        found = f"found {count:,} between these layers alone"
-        raise refusal(f"expected a model of at most {PARAMETERS_MAX:,} parameters, {found}")
+        actual = f"found {count:,} between these layers alone"
+        raise refusal(f"expected a model of at most {PARAMETERS_MAX:,} parameters, {actual}")
     return hidden
 
 
@@ -32,7 +32,7 @@ class MlpModel(Section):
         tuple[Annotated[int, Field(ge=1, le=4096)], ...],
         Listed,
         Field(min_length=1, max_length=16),
-        AfterValidator(_learnable),
+        AfterValidator(_check_size),
     ] = (16,)
     """The units of each hidden layer."""
 
@@ -102,17 +102,17 @@ class ModuleModel(Section):
     """Keyword arguments of the class."""
 
 
-def _with_own(said: object) -> object:
+def _accept_plugin(value: object) -> object:
     """Accept a user's file instead of the kind of a model."""
-    meant = reference(str(said.get("kind", ""))) if isinstance(said, Mapping) else None
-    if meant is None or not isinstance(said, Mapping):
-        return said
-    named = {"name": meant.name} if meant.name else {}
-    return {**said, "kind": "module", "file": meant.file, **named}
+    plugin_ref = reference(str(value.get("kind", ""))) if isinstance(value, Mapping) else None
+    if plugin_ref is None or not isinstance(value, Mapping):
+        return value
+    named = {"name": plugin_ref.name} if plugin_ref.name else {}
+    return {**value, "kind": "module", "file": plugin_ref.file, **named}
 
 
 Model: TypeAlias = Annotated[
     MlpModel | LogisticModel | CnnModel | ModuleModel,
     Field(discriminator="kind"),
-    BeforeValidator(_with_own),
+    BeforeValidator(_accept_plugin),
 ]

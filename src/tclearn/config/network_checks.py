@@ -62,11 +62,11 @@ def _breaks_in_delivery(network: NetworkSection) -> Iterator[Break]:
 
 
 def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Iterator[Break]:
-    known = frozenset(hospitals)
+    hospital_names = frozenset(hospitals)
     regions = region_preset(section.preset).regions
     for hospital, region in section.places.items():
         path: Path = ("network", "regions", "places", hospital)
-        yield from unknown_hospital(path, hospital, known)
+        yield from unknown_hospital(path, hospital, hospital_names)
         if region not in regions:
             yield path, f"unknown region '{shown(region)}'; {known_as(region, regions)}"
 
@@ -74,14 +74,14 @@ def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Ite
 def breaks_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator[Break]:
     """Check that edges join known hospitals, each pair once, and connect them all."""
     path: Path = ("network", "graph")
-    known = frozenset(hospitals)
+    hospital_names = frozenset(hospitals)
     neighbours: dict[str, set[str]] = {hospital: set() for hospital in hospitals}
     for index, edge in enumerate(edges):
         here = (*path, index)
         unknown = [
             broken
             for end, name in enumerate((edge.first, edge.second))
-            for broken in unknown_hospital((*here, end), name, known)
+            for broken in unknown_hospital((*here, end), name, hospital_names)
         ]
         yield from unknown
         if isinstance(edge.own, LinkSection):
@@ -97,13 +97,13 @@ def breaks_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator
             yield here, f"links '{edge.first}' and '{edge.second}' again; remove it"
         neighbours[edge.first].add(edge.second)
         neighbours[edge.second].add(edge.first)
-    reached = _reached(neighbours, hospitals[0])
+    reached = _find_reachable(neighbours, hospitals[0])
     apart = [hospital for hospital in hospitals if hospital not in reached]
     if apart:
         yield path, f"no path leads from '{hospitals[0]}' to '{apart[0]}'; add an edge"
 
 
-def _reached(neighbours: Mapping[str, set[str]], start: str) -> set[str]:
+def _find_reachable(neighbours: Mapping[str, set[str]], start: str) -> set[str]:
     reached, frontier = {start}, [start]
     while frontier:
         new = neighbours[frontier.pop()] - reached
@@ -122,8 +122,8 @@ def _breaks_in_latency(path: Path, latency: Latency) -> Iterator[Break]:
                 yield (*path, "mean"), f"expected more than zero for a {latency.distribution}"
         case Empirical(delays_us=delays, file=file):
             if (delays is None) == (file is None):
-                found = "neither" if delays is None else "both"
-                yield path, f"expected 'delays' or 'file', found {found}"
+                actual = "neither" if delays is None else "both"
+                yield path, f"expected 'delays' or 'file', found {actual}"
             if file is not None and not file.lower().endswith(DELAYS_SUFFIXES):
                 ends = " or ".join(DELAYS_SUFFIXES)
                 yield (*path, "file"), f"expected a path that ends in {ends}, found '{shown(file)}'"

@@ -92,7 +92,7 @@ def read_graph(path: Path, hospitals: Sequence[str]) -> tuple[Edge, ...]:
         if first == second:
             continue
         hosts = [graph.nodes[end].get(key) for end in ends for key in _HOST_BANDWIDTHS]
-        link = _link(attributes, [*filter(None, hosts)], f"{path}: {first} - {second}")
+        link = _read_link(attributes, [*filter(None, hosts)], f"{path}: {first} - {second}")
         edges.append(Edge(NodeId(first), NodeId(second), link))
     for _, sentence in breaks_in_edges(edges, hospitals):
         raise ScenarioError(f"{path}: {sentence}")
@@ -121,16 +121,16 @@ def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[Yaml
 
 def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
     """Return every latency of a network section with its YAML path."""
-    found: list[tuple[YamlPath, Latency]] = [(("network", "latency"), network.latency)]
+    latencies: list[tuple[YamlPath, Latency]] = [(("network", "latency"), network.latency)]
     if network.before_gst is not None and network.before_gst.latency is not None:
-        found.append((("network", "before_gst", "latency"), network.before_gst.latency))
+        latencies.append((("network", "before_gst", "latency"), network.before_gst.latency))
     if not isinstance(network.graph, str):
         for index, edge in enumerate(network.graph):
             latency = edge.link.latency
             if latency is not None:
                 own = ("latency",) if isinstance(edge.own, LinkSection) else ()
-                found.append((("network", "graph", index, 2, *own), latency))
-    return found
+                latencies.append((("network", "graph", index, 2, *own), latency))
+    return latencies
 
 
 def _parse(path: Path) -> "nx.Graph[Any]":
@@ -151,8 +151,8 @@ def _parse(path: Path) -> "nx.Graph[Any]":
             for *_, attributes in parsed.edges(data=True):
                 attributes.update(defaults | attributes)
     except Exception as error:  # networkx raises whatever its parsers raise
-        said = shown((str(error) or type(error).__name__).splitlines()[0])
-        raise ScenarioError(f"{path}: not {suffix[1:].upper()}: {said}") from None
+        reason = shown((str(error) or type(error).__name__).splitlines()[0])
+        raise ScenarioError(f"{path}: not {suffix[1:].upper()}: {reason}") from None
     return parsed
 
 
@@ -201,49 +201,49 @@ def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict
     return names
 
 
-def _known(attributes: Mapping[str, Any], place: str) -> dict[str, tuple[str, str]]:
+def _supported_attributes(attributes: Mapping[str, Any], place: str) -> dict[str, tuple[str, str]]:
     """Return the value and unit of each supported attribute.
 
     Raises:
         ScenarioError: A name seems misspelled, or two names are synonyms.
     """
-    found: dict[str, tuple[str, str]] = {}
+    supported: dict[str, tuple[str, str]] = {}
     for key, value in attributes.items():
         name, unit = units.split_unit(str(key))
-        meant = _ATTRIBUTES.get(folded(name))
-        if meant is None:
+        attribute = _ATTRIBUTES.get(folded(name))
+        if attribute is None:
             for near in get_close_matches(folded(name), _ATTRIBUTES.values(), n=1, cutoff=0.8):
                 raise ScenarioError(f"{place}: {shown(key)}: unknown key; did you mean '{near}'?")
-        elif key == meant or meant not in attributes:
-            if meant in found:
-                raise ScenarioError(f"{place}: {shown(key)}: a second {meant}; keep one")
-            found[meant] = str(value), unit
-    return found
+        elif key == attribute or attribute not in attributes:
+            if attribute in supported:
+                raise ScenarioError(f"{place}: {shown(key)}: a second {attribute}; keep one")
+            supported[attribute] = str(value), unit
+    return supported
 
 
-def _link(attributes: Mapping[str, Any], hosts: Sequence[object], place: str) -> LinkSection:
+def _read_link(attributes: Mapping[str, Any], hosts: Sequence[object], place: str) -> LinkSection:
     """Read an edge; without a bandwidth of its own it has the lowest of its two hosts."""
-    known, key = _known(attributes, place), ""
+    supported, key = _supported_attributes(attributes, place), ""
     try:
         mean = jitter = loss = None
-        if (key := "latency") in known:
-            mean = units.parse_delay(known[key][0], known[key][1] or "ms")
-        if (key := "jitter") in known:
-            jitter = units.parse_delay(known[key][0], known[key][1] or "ms")
-        if (key := "loss") in known:
-            loss = units.parse_fraction("".join(known[key]))
-        limits = ["".join(known[key])] if (key := "bandwidth") in known else hosts
-        bandwidth = min(map(_bandwidth, limits), default=None)
+        if (key := "latency") in supported:
+            mean = units.parse_delay(supported[key][0], supported[key][1] or "ms")
+        if (key := "jitter") in supported:
+            jitter = units.parse_delay(supported[key][0], supported[key][1] or "ms")
+        if (key := "loss") in supported:
+            loss = units.parse_fraction("".join(supported[key]))
+        limits = ["".join(supported[key])] if (key := "bandwidth") in supported else hosts
+        bandwidth = min(map(_read_bandwidth, limits), default=None)
     except ScenarioError as error:
         raise ScenarioError(f"{place}: {key}: {error}") from None
     if jitter is not None and not mean:
         raise ScenarioError(f"{place}: jitter: requires a latency above zero")
     return LinkSection.model_construct(
-        latency=_latency(mean, jitter), loss_ppm=loss, bandwidth_bits_per_s=bandwidth
+        latency=_read_latency(mean, jitter), loss_ppm=loss, bandwidth_bits_per_s=bandwidth
     )
 
 
-def _latency(mean_us: int | None, jitter_us: int | None) -> Latency | None:
+def _read_latency(mean_us: int | None, jitter_us: int | None) -> Latency | None:
     if mean_us is None:
         return None
     if not jitter_us:
@@ -253,11 +253,11 @@ def _latency(mean_us: int | None, jitter_us: int | None) -> Latency | None:
     )
 
 
-def _bandwidth(value: object) -> int:
-    found = units.parse_bandwidth(str(value))
-    if found == 0:
+def _read_bandwidth(value: object) -> int:
+    bandwidth = units.parse_bandwidth(str(value))
+    if bandwidth == 0:
         raise ScenarioError("expected more than zero")
-    return found
+    return bandwidth
 
 
 FILE_SUFFIXES: Final[Mapping[YamlPath, tuple[str, ...]]] = {

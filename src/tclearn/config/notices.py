@@ -13,7 +13,6 @@ from .fields import PATH_MAX, FractionPpm, Line, Listed, Round, Section, given
 from .sections import ProtocolSection, QuorumSetSection
 
 NOTICES_MAX: Final = 10_000
-"""The most notices."""
 ANSWER_SUFFIXES: Final = (".csv", ".tsv", ".txt")
 """The suffixes of answer files."""
 REASON_MAX: Final = 200
@@ -154,17 +153,17 @@ def breaks_in_notices(
     notices: Sequence[Notice], hospitals: Sequence[NodeId], rounds: int, protocol: ProtocolSection
 ) -> Iterator[Break]:
     """Check that notices name existing hospitals and rounds, and fit the quorum rule."""
-    known = frozenset(hospitals)
+    hospital_names = frozenset(hospitals)
     if hospitals and not founders_of(hospitals, notices):
         yield ("notices",), "every hospital joins later; at least one must be a founding member"
     for index, notice in enumerate(notices):
         path: Path = ("notices", index)
-        yield from unknown_hospital((*path, "hospital"), notice.hospital, known)
+        yield from unknown_hospital((*path, "hospital"), notice.hospital, hospital_names)
         for place, name in enumerate(notice.against):
-            yield from unknown_hospital((*path, "against", place), name, known)
+            yield from unknown_hospital((*path, "against", place), name, hospital_names)
         if notice.from_round > rounds:
-            found = f"at most {rounds}, found {notice.from_round}"
-            yield (*path, "from_round"), f"expected a round of the run, {found}"
+            problem = f"at most {rounds}, found {notice.from_round}"
+            yield (*path, "from_round"), f"expected a round of the run, {problem}"
         if isinstance(notice, Join | Leave) and notice.hospital == protocol.authority:
             yield (
                 (*path, "hospital"),
@@ -175,7 +174,7 @@ def breaks_in_notices(
         if isinstance(notice, Replace):
             yield from _breaks_in_loss(path, notice, notices, protocol)
         if isinstance(notice, Changing):
-            yield from _breaks_in_trust(path, notice, known, protocol)
+            yield from _breaks_in_trust(path, notice, hospital_names, protocol)
 
 
 def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -> Iterator[Break]:
@@ -200,7 +199,7 @@ def _breaks_in_loss(
 
 
 def _breaks_in_trust(
-    path: Path, notice: Changing, known: Collection[str], protocol: ProtocolSection
+    path: Path, notice: Changing, hospitals: Collection[str], protocol: ProtocolSection
 ) -> Iterator[Break]:
     declares = protocol.rule == "quorum-sets"
     if protocol.authority is None and protocol.rule not in _CHANGING:
@@ -222,4 +221,4 @@ def _breaks_in_trust(
         yield (*path, "quorum_sets"), missing
     elif notice.quorum_sets and not declares:
         yield (*path, "quorum_sets"), f"requires rule 'quorum-sets', found '{protocol.rule}'"
-    yield from breaks_in_quorum_sets((*path, "quorum_sets"), notice.quorum_sets, known)
+    yield from breaks_in_quorum_sets((*path, "quorum_sets"), notice.quorum_sets, hospitals)

@@ -21,8 +21,8 @@ def code_is_allowed() -> bool:
 
 def code_read() -> dict[str, bytes]:
     """The users' files read since the permission was granted, by path; empty without it."""
-    found = _READ.get()
-    return {} if found is None else found
+    files = _READ.get()
+    return {} if files is None else files
 
 
 def allow_code(allowed: bool, read: Mapping[str, bytes] = MappingProxyType({})) -> None:

@@ -83,12 +83,12 @@ class _Repeatable(ModuleType):
 
     def __getattr__(self, name: str) -> Any:
         module: ModuleType = self.__dict__["_module"]
-        found = getattr(module, name)
+        attribute = getattr(module, name)
         if name in _REFUSED[module.__name__]:
-            return _refusing(f"{module.__name__}.{name}")
+            return _forbid(f"{module.__name__}.{name}")
         if (module.__name__, name) in _SEEDED:
-            return _with_seed(f"{module.__name__}.{name}", found)
-        return _repeatable(found) if isinstance(found, ModuleType) else found
+            return _require_seed(f"{module.__name__}.{name}", attribute)
+        return _repeatable(attribute) if isinstance(attribute, ModuleType) else attribute
 
 
 def repeatable_builtins() -> dict[str, Any]:
@@ -104,7 +104,7 @@ def _repeatable(module: ModuleType) -> ModuleType:
     return _Repeatable(module) if module.__name__ in _REFUSED else module
 
 
-def _refusing(name: str) -> Callable[..., Any]:
+def _forbid(name: str) -> Callable[..., Any]:
     def refuse(*_: Any, **__: Any) -> Any:
         raise NondeterminismError(
             f"{name} gives a new result in every replay; use random.Random(seed)"
@@ -113,8 +113,8 @@ def _refusing(name: str) -> Callable[..., Any]:
     return refuse
 
 
-def _with_seed(name: str, make: Callable[..., Any]) -> Callable[..., Any]:
+def _require_seed(name: str, make: Callable[..., Any]) -> Callable[..., Any]:
     def made(*seed: Any, **more: Any) -> Any:
-        return make(*seed, **more) if seed or more else _refusing(f"{name} without a seed")()
+        return make(*seed, **more) if seed or more else _forbid(f"{name} without a seed")()
 
     return made

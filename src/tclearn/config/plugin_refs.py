@@ -19,7 +19,6 @@ class Reference(NamedTuple):
     """A user's file, and a name in it."""
 
     file: str
-    """The path."""
     name: str
     """The class or function; empty for the conventional name."""
 
@@ -30,8 +29,8 @@ class Reference(NamedTuple):
 
 def reference(text: str) -> Reference | None:
     """Parse a name as a reference to a user's file; None if it is not one."""
-    found = _REFERENCE.fullmatch(text)
-    return None if found is None else Reference(found["file"], found["name"] or "")
+    match = _REFERENCE.fullmatch(text)
+    return None if match is None else Reference(match["file"], match["name"] or "")
 
 
 def is_own(name: str) -> bool:
@@ -41,24 +40,24 @@ def is_own(name: str) -> bool:
 
 def file_part(value: str) -> tuple[str, str]:
     """Split a value into the path of a file and the ``:Name`` after it."""
-    found = reference(value)
-    return (value, "") if found is None else (found.file, value[len(found.file) :])
+    plugin_ref = reference(value)
+    return (value, "") if plugin_ref is None else (plugin_ref.file, value[len(plugin_ref.file) :])
 
 
 def checked_reference(text: str) -> str:
     """A validator for references to a user's file."""
     _, colon, name = text.rpartition(":") if not text.endswith(SUFFIX) else (text, "", "")
     if colon and not name.isidentifier():
-        wanted = "expected the name of a class or function after the colon, as in mine.py:Name"
-        raise refusal(f"{wanted}, found '{shown(text)}'")
+        expected = "expected the name of a class or function after the colon, as in mine.py:Name"
+        raise refusal(f"{expected}, found '{shown(text)}'")
     if not is_own(text) or len(text) > PATH_MAX or not text.isprintable():
         raise refusal(f"expected the path of a Python file ({SUFFIX}), found '{shown(text)}'")
     return text
 
 
-def or_own(known: Iterable[str], what: str) -> Any:
+def or_own(built_in: Iterable[str], what: str) -> Any:
     """The type of a field that takes a built-in name or a user's file."""
-    names = tuple(known)
+    names = tuple(built_in)
 
     def check(value: str) -> str:
         if value in names:
@@ -66,8 +65,8 @@ def or_own(known: Iterable[str], what: str) -> Any:
         if is_own(value):
             return checked_reference(value)
         advice = suggestion(value, names)
-        wanted = f"expected one of {', '.join(names)}, or a Python file with {what} of your own"
-        raise refusal(f"{wanted}, found '{shown(value)}'{advice}")
+        expected = f"expected one of {', '.join(names)}, or a Python file with {what} of your own"
+        raise refusal(f"{expected}, found '{shown(value)}'{advice}")
 
     schema = {"anyOf": [{"enum": list(names)}, {"type": "string", "pattern": r"\.py(:\w+)?$"}]}
     return Annotated[str, AfterValidator(check), WithJsonSchema(schema)]

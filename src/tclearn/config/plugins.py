@@ -68,7 +68,6 @@ class Own:
     """A class or a function of a user's file."""
 
     file: str
-    """The path."""
     name: str
     """Its name in the file."""
     made: Any
@@ -111,7 +110,7 @@ class Own:
             OwnCodeError: It raised an exception, or did not finish; the message names the line.
         """
         try:
-            return _limited(call, seconds)
+            return _call_with_time_limit(call, seconds)
         except _TimeLimitExceeded as error:
             sentence = f"did not finish within {seconds:g} s of CPU time"
             raise OwnCodeError(f"{self.place_of(error)}: {sentence}, {where}") from None
@@ -119,7 +118,9 @@ class Own:
             error.add_note(f"{self.place_of(error)}: did not finish, {where}")
             raise
         except (Exception, SystemExit) as error:
-            raise OwnCodeError(f"{self.place_of(error)}: {_words(error)}, {where}") from error
+            raise OwnCodeError(
+                f"{self.place_of(error)}: {_describe_error(error)}, {where}"
+            ) from error
 
     def fail(self, sentence: str, line: int | None = None) -> Never:
         """Raise an error at a line of the file, by default that of the definition.
@@ -130,13 +131,13 @@ class Own:
         place = self.place if line is None else f"{Path(self.file).name}:{line}"
         raise OwnCodeError(f"{place}: {sentence}")
 
-    def refuse(self, wanted: str, found: str) -> Never:
+    def refuse(self, expected: str, actual: str) -> Never:
         """Raise an error for an unexpected return value.
 
         Raises:
             OwnCodeError: Always.
         """
-        self.fail(f"expected {wanted} from {self.name}, found {found}")
+        self.fail(f"expected {expected} from {self.name}, found {actual}")
 
 
 def own(text: str, *agreed: str, repeatable: bool = True) -> Own:
@@ -150,17 +151,17 @@ def own(text: str, *agreed: str, repeatable: bool = True) -> Own:
     Raises:
         OwnCodeError: The file is not allowed, fails to run, or does not define the name.
     """
-    meant = reference(text)
-    if meant is None:
+    plugin_ref = reference(text)
+    if plugin_ref is None:
         raise OwnCodeError(f"expected the path of a Python file, found '{shown(text)}'")
-    source = content(Path(meant.file))
+    source = content(Path(plugin_ref.file))
     if not code_is_allowed():
-        raise OwnCodeError(refusal_of(meant.file, source))
-    names, lines = _run(meant.file, source, repeatable)
-    for name in (meant.name,) if meant.name else agreed:
+        raise OwnCodeError(refusal_of(plugin_ref.file, source))
+    names, lines = _run(plugin_ref.file, source, repeatable)
+    for name in (plugin_ref.name,) if plugin_ref.name else agreed:
         if name in names:
-            return Own(meant.file, name, names[name], lines.get(name, 1))
-    raise OwnCodeError(_missing(meant, agreed, lines))
+            return Own(plugin_ref.file, name, names[name], lines.get(name, 1))
+    raise OwnCodeError(_describe_missing(plugin_ref, agreed, lines))
 
 
 def words_in(name: str) -> frozenset[str]:
@@ -169,14 +170,16 @@ def words_in(name: str) -> frozenset[str]:
     Raises:
         OwnCodeError: The file is not valid Python.
     """
-    meant = reference(name)
-    if meant is None:
+    plugin_ref = reference(name)
+    if plugin_ref is None:
         return frozenset()
-    read = Own(meant.file, "", None, 1)
-    source = content(Path(meant.file))
-    tree = read.calling(lambda: ast.parse(source, meant.file), "when it was read", STEP_SECONDS_MAX)
-    found = (each.value for each in ast.walk(tree) if isinstance(each, ast.Constant))
-    return frozenset(each for each in found if isinstance(each, str))
+    read = Own(plugin_ref.file, "", None, 1)
+    source = content(Path(plugin_ref.file))
+    tree = read.calling(
+        lambda: ast.parse(source, plugin_ref.file), "when it was read", STEP_SECONDS_MAX
+    )
+    constants = (each.value for each in ast.walk(tree) if isinstance(each, ast.Constant))
+    return frozenset(each for each in constants if isinstance(each, str))
 
 
 def refusal_of(file: str, source: bytes) -> str:
@@ -203,8 +206,8 @@ def content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
 
 def sources_of(names: Iterable[str]) -> Mapping[str, bytes]:
     """The content of users' files by path, for worker processes."""
-    meant = (reference(each) for each in names)
-    return {each.file: content(Path(each.file)) for each in meant if each is not None}
+    plugin_refs = (reference(each) for each in names)
+    return {each.file: content(Path(each.file)) for each in plugin_refs if each is not None}
 
 
 @lru_cache(FILES_MAX)
@@ -231,26 +234,30 @@ def _run(file: str, source: bytes, repeatable: bool) -> tuple[Mapping[str, Any],
         _RUNNING.remove(running)
 
 
-def _missing(meant: Reference, agreed: tuple[str, ...], lines: Mapping[str, int]) -> str:
+def _describe_missing(
+    plugin_ref: Reference, agreed: tuple[str, ...], lines: Mapping[str, int]
+) -> str:
     """The message for a missing name, with the line of a similar one or the names defined."""
-    wanted = (meant.name,) if meant.name else agreed
-    near = [each for name in wanted for each in get_close_matches(name, lines, n=1, cutoff=0.5)]
+    sought = (plugin_ref.name,) if plugin_ref.name else agreed
+    near = [each for name in sought for each in get_close_matches(name, lines, n=1, cutoff=0.5)]
     there = f"did you mean '{near[0]}'?" if near else f"it has {', '.join(lines) or 'nothing'}"
-    what = " or ".join(f"'{shown(each)}'" for each in wanted)
-    place = f"{Path(meant.file).name}:{lines[near[0]] if near else 1}"
+    what = " or ".join(f"'{shown(each)}'" for each in sought)
+    place = f"{Path(plugin_ref.file).name}:{lines[near[0]] if near else 1}"
     return f"{place}: expected a class or function {what}, found none; {there}"
 
 
-def _words(error: BaseException) -> str:
+def _describe_error(error: BaseException) -> str:
     """The message of an exception, on one line."""
-    said = error.msg if isinstance(error, SyntaxError) else str(error)
-    said = shown(said.partition("\n")[0]) if len(said) > 300 else said.partition("\n")[0]
+    message = error.msg if isinstance(error, SyntaxError) else str(error)
+    message = (
+        shown(message.partition("\n")[0]) if len(message) > 300 else message.partition("\n")[0]
+    )
     if isinstance(error, NondeterminismError):
-        return said
-    return f"{type(error).__name__}: {said}" if said else type(error).__name__
+        return message
+    return f"{type(error).__name__}: {message}" if message else type(error).__name__
 
 
-def _limited(call: Callable[[], Any], seconds: float) -> Any:
+def _call_with_time_limit(call: Callable[[], Any], seconds: float) -> Any:
     """Call a function with a CPU time limit; only the main thread can be interrupted."""
     if threading.current_thread() is not threading.main_thread():
         return call()

@@ -50,10 +50,10 @@ def breaks_in_protection(
             ("ledger", "barrier_every"),
             f"'{mode}' cannot resume from a barrier; remove one of the two",
         )
-    found = founder_count if founder_count < MEMBERS_MIN else len(hospitals)
-    if not MEMBERS_MIN <= found <= MEMBERS_MAX:
-        wanted = f"needs {MEMBERS_MIN} to {MEMBERS_MAX} hospitals, found {found}"
-        yield path, f"'{mode}' {wanted}"
+    count = founder_count if founder_count < MEMBERS_MIN else len(hospitals)
+    if not MEMBERS_MIN <= count <= MEMBERS_MAX:
+        problem = f"needs {MEMBERS_MIN} to {MEMBERS_MAX} hospitals, found {count}"
+        yield path, f"'{mode}' {problem}"
 
 
 def breaks_in_privacy(*, fit: str, reviewed: bool) -> Iterator[Break]:
@@ -80,8 +80,8 @@ def breaks_in_defences(
         expected = f"expected at most {highest:g}, one step below norm_bound"
         yield ("proof", "adaptive", "floor"), f"{expected}, found {adaptive.floor:g}"
     if protection and search and protection.aggregation != "masking":
-        found = f"found '{protection.aggregation}'"
-        yield ("protection", "search"), f"needs aggregation 'masking', {found}"
+        actual = f"found '{protection.aggregation}'"
+        yield ("protection", "search"), f"needs aggregation 'masking', {actual}"
     if search and score == "return":
         yield ("protection", "search"), "needs the gradient of a classifier's loss, found a policy"
     if pipeline and adaptive:
@@ -96,8 +96,8 @@ def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:
     """Check that the section provides what its level of trust promises."""
     trust, mode = protection.trust, protection.aggregation
     if trust != "A" and protection.transport == "none":
-        found = "an eavesdropper can read them with transport 'none'; use 'hybrid'"
-        yield ("protection", "trust"), f"'{trust}' keeps models among the members, and {found}"
+        problem = "an eavesdropper can read them with transport 'none'; use 'hybrid'"
+        yield ("protection", "trust"), f"'{trust}' keeps models among the members, and {problem}"
     if trust == "C" and mode != "masking":
         why = {
             "clear": "the leader sees them with 'clear'",

@@ -56,13 +56,13 @@ def provenance() -> Provenance:
 def environment(*, learning: bool = True) -> Mapping[str, str]:
     """Name the libraries and kernels that results depend on; only `learning` loads torch."""
     python = ".".join(platform.python_version_tuple()[:2])
-    found = {"tclearn": __version__, **{name: version(name) for name in _DISTRIBUTIONS}}
-    found |= {"python": python, "machine": platform.machine()}
+    versions = {"tclearn": __version__, **{name: version(name) for name in _DISTRIBUTIONS}}
+    versions |= {"python": python, "machine": platform.machine()}
     if learning:
         from tclearn.fl.training.arithmetic import arithmetic
 
-        found |= {"torch": version("torch"), **arithmetic()}
-    return found
+        versions |= {"torch": version("torch"), **arithmetic()}
+    return versions
 
 
 @cache

@@ -31,8 +31,8 @@ def as_typed(settings: Settings, beside: str | Path) -> tuple[str, ...]:
         return (settings,)
     if not isinstance(settings, Mapping):
         return tuple(settings)
-    written = _Written(Path(beside))
-    return tuple(f"{key}={written.text(each, str(key))}" for key, each in settings.items())
+    writer = _Written(Path(beside))
+    return tuple(f"{key}={writer.text(each, str(key))}" for key, each in settings.items())
 
 
 def as_text(scenario: Mapping[str, object], beside: str | Path) -> str:
@@ -71,7 +71,7 @@ class _Written:
             case Path():
                 return str(value)
             case ModuleType():
-                return _checked(getattr(value, "__file__", None), f"the module {value.__name__}")
+                return _check(getattr(value, "__file__", None), f"the module {value.__name__}")
             case type() | FunctionType():
                 return _place_of(value)
             case _ if hasattr(value, "tolist"):  # scalars and arrays of numpy and pandas
@@ -92,19 +92,19 @@ class _Written:
         raise ScenarioError(f"{self._beside}{SUFFIX}: too many files of this name; remove some")
 
 
-def _place_of(made: Any) -> str:
+def _place_of(definition: Any) -> str:
     """The file and name of a class or function."""
-    name = made.__qualname__
+    name = definition.__qualname__
     try:
-        file = inspect.getsourcefile(made)
+        file = inspect.getsourcefile(definition)
     except TypeError:  # it was not defined in a file
         file = None
     if not name.isidentifier():
         raise ScenarioError(f"{name}: expected a class or function at the top of a file")
-    return f"{_checked(file, name)}:{name}"
+    return f"{_check(file, name)}:{name}"
 
 
-def _checked(file: str | None, what: str) -> str:
+def _check(file: str | None, what: str) -> str:
     if file is None or not file.endswith(SUFFIX) or not Path(file).is_file():
         raise ScenarioError(
             f"{what}: its source file cannot be found; write it to a file (in a notebook, a cell "

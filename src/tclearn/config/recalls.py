@@ -69,12 +69,14 @@ def breaks_in_recall(recall: RecallSection | None, hospitals: Sequence[NodeId]) 
     """Check that the hospitals exist."""
     if recall is None:
         return
-    known = frozenset(hospitals)
+    hospital_names = frozenset(hospitals)
     for index, name in enumerate(recall.trust):
-        yield from unknown_hospital(("recall", "trust", index), name, known)
+        yield from unknown_hospital(("recall", "trust", index), name, hospital_names)
     for index, report in enumerate(recall.reported):
         for place, name in enumerate(report.to):
-            yield from unknown_hospital(("recall", "reported", index, "to", place), name, known)
+            yield from unknown_hospital(
+                ("recall", "reported", index, "to", place), name, hospital_names
+            )
 
 
 def breaks_in_thefts(

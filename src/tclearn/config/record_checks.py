@@ -70,8 +70,8 @@ def _breaks_in_withdrawals(scenario: RecordContext) -> Iterator[Break]:
         if named and scenario.data.label is not None and scenario.data.patient is None:
             yield (*path, "patients"), "ids require their column: name it in data.patient"
         if each.from_round > scenario.rounds:
-            found = f"at most {scenario.rounds}, found {each.from_round}"
-            yield (*path, "from_round"), f"expected a round of the run, {found}"
+            problem = f"at most {scenario.rounds}, found {each.from_round}"
+            yield (*path, "from_round"), f"expected a round of the run, {problem}"
     for index, notice in enumerate(scenario.notices):
         earlier = (each.from_round <= notice.from_round for each in scenario.withdraw)
         if isinstance(notice, Unlearn) and not any(earlier):

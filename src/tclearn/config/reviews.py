@@ -39,16 +39,16 @@ def breaks_in_review(
             ("review",),
             f"'{protection.aggregation}' hides what reviewers see; remove one of them",
         )
-    known = frozenset(hospitals)
+    hospital_names = frozenset(hospitals)
     for owner, others in review.conflicts.items():
         path: Path = ("review", "conflicts", owner)
-        yield from unknown_hospital(path, owner, known)
+        yield from unknown_hospital(path, owner, hospital_names)
         for index, name in enumerate(others):
-            yield from unknown_hospital((*path, index), name, known)
+            yield from unknown_hospital((*path, index), name, hospital_names)
     for owner in hospitals:
         apart = {each for each, others in review.conflicts.items() if owner in others}
-        able = known - apart - {owner, *review.conflicts.get(owner, ())}
+        able = hospital_names - apart - {owner, *review.conflicts.get(owner, ())}
         if len(able) < review.reviewers:
-            found = f"{len(able)} may review the data of '{owner}'"
-            yield ("review", "reviewers"), f"expected at most {len(able)}: {found}"
+            problem = f"{len(able)} may review the data of '{owner}'"
+            yield ("review", "reviewers"), f"expected at most {len(able)}: {problem}"
             return

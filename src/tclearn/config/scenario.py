@@ -60,16 +60,12 @@ from .sections import (
 from .withdrawals import Withdrawals
 
 HOSPITALS_MAX: Final = 1000
-"""The most hospitals."""
 
 ROUNDS_MAX: Final = 100_000
-"""The most rounds."""
 
 FAULTS_MAX: Final = 1000
-"""The most faults."""
 
 SEED_MAX: Final = 2**63 - 1
-"""The largest seed."""
 
 
 BY_SITE: Final = "by-site"
@@ -353,5 +349,9 @@ class SchemaWithoutNull(GenerateJsonSchema):
 
     def default_schema(self, schema: core_schema.WithDefaultSchema) -> JsonSchemaValue:
         """Omit the default of an optional field if it is None."""
-        found = super().default_schema(schema)
-        return {key: found[key] for key in found if key != "default" or found[key] is not None}
+        json_schema = super().default_schema(schema)
+        return {
+            key: json_schema[key]
+            for key in json_schema
+            if key != "default" or json_schema[key] is not None
+        }

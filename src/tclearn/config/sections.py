@@ -58,10 +58,10 @@ QUORUM: Final = "quorum"
 
 def _share(value: str) -> str:
     if not re.fullmatch(SHARE_PATTERN, value):
-        known = get_args(NamedRule)
-        advice = suggestion(value, known)
-        wanted = f"expected one of {', '.join(known)}, or a share such as 3/4"
-        raise refusal(f"{wanted}, found '{shown(value)}'{advice}")
+        rule_names = get_args(NamedRule)
+        advice = suggestion(value, rule_names)
+        expected = f"expected one of {', '.join(rule_names)}, or a share such as 3/4"
+        raise refusal(f"{expected}, found '{shown(value)}'{advice}")
     if Fraction(value) >= 1:
         raise refusal(
             f"expected a share below 1, found {value}: a quorum cannot exceed all hospitals"
@@ -129,11 +129,11 @@ class ProtocolSection(Section):
 
     @model_validator(mode="before")
     @classmethod
-    def _rule_of_quorum(cls, said: Any) -> Any:
+    def _rule_of_quorum(cls, value: Any) -> Any:
         """A quorum size implies the rule `quorum`, so that the rule can be omitted."""
-        if isinstance(said, Mapping) and "quorum" in said and "rule" not in said:
-            return {**said, "rule": QUORUM}
-        return said
+        if isinstance(value, Mapping) and "quorum" in value and "rule" not in value:
+            return {**value, "rule": QUORUM}
+        return value
 
 
 class AdaptiveSection(Section):

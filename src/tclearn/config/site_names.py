@@ -28,9 +28,9 @@ def hospitals_of(sites: Sequence[str], wards: int) -> tuple[str, ...]:
         ScenarioError: Two sites would get one name.
     """
     longest = NAME_MAX if wards == 1 else NAME_MAX - len(f"-{wards}")
-    written = [hospital_name(site)[:longest].rstrip("-") for site in sites]
+    transliterated = [hospital_name(site)[:longest].rstrip("-") for site in sites]
     seen: dict[str, str] = {}
-    for site, name in zip(sites, written, strict=True):
+    for site, name in zip(sites, transliterated, strict=True):
         if name and name in seen:
             raise ScenarioError(
                 f"the sites '{seen[name]}' and '{site}' would be one hospital, '{name}'; merge "
@@ -40,7 +40,7 @@ def hospitals_of(sites: Sequence[str], wards: int) -> tuple[str, ...]:
     free = (
         name for number in range(1, 2 * len(sites) + 1) if (name := f"site-{number}") not in seen
     )
-    names = [name or next(free) for name in written]
+    names = [name or next(free) for name in transliterated]
     if wards == 1:
         return tuple(names)
     return tuple(f"{name}-{ward}" for name in names for ward in range(1, wards + 1))

@@ -45,16 +45,16 @@ def name_tagged(document: Document) -> None:
     Raises:
         ScenarioError: No hospital has such a tag.
     """
-    known = _tagged(document.tree.get("tags"))
-    tagged = _Tagged(document, known)
+    by_tag = _group_by_tag(document.tree.get("tags"))
+    tagged = _Tagged(document, by_tag)
     protocol, faults = document.tree.get("protocol"), document.tree.get("faults")
     if isinstance(protocol, dict) and "quorum_sets" in protocol:
         protocol["quorum_sets"] = tagged.inlined(protocol["quorum_sets"], _SETS)
     if isinstance(faults, list):
-        document.tree["faults"] = _repeated(document, tagged, faults)
+        document.tree["faults"] = _repeat_faults(document, tagged, faults)
 
 
-def _tagged(tags: Any) -> dict[str, list[str]]:
+def _group_by_tag(tags: Any) -> dict[str, list[str]]:
     """The hospitals of each ``tag=value``; malformed tags are reported later."""
     return {
         f"{tag}{_SIGN}{value}": [each for each in names if isinstance(each, str)]
@@ -67,17 +67,17 @@ def _tagged(tags: Any) -> dict[str, list[str]]:
 class _Tagged:
     """Replaces tags with names."""
 
-    def __init__(self, document: Document, known: Mapping[str, Sequence[str]]) -> None:
+    def __init__(self, document: Document, by_tag: Mapping[str, Sequence[str]]) -> None:
         self._document = document
-        self._known = known
+        self._by_tag = by_tag
 
     def names(self, value: Any, path: YamlPath) -> Sequence[str] | None:
         """The hospitals that a tag selects; None if the text is not a tag."""
         if not isinstance(value, str) or _SIGN not in value:
             return None
-        if value in self._known:
-            return self._known[value]
-        advice = known_as(value, self._known) if self._known else "the scenario has no 'tags'"
+        if value in self._by_tag:
+            return self._by_tag[value]
+        advice = known_as(value, self._by_tag) if self._by_tag else "the scenario has no 'tags'"
         place = f"{self._document.place(path)}: {dotted(path)}"
         raise ScenarioError(f"{place}: no hospital has the tag '{shown(value)}'; {advice}")
 
@@ -87,27 +87,27 @@ class _Tagged:
             return {key: self.inlined(each, (*path, key)) for key, each in value.items()}
         if not isinstance(value, list):
             return value
-        found: list[Any] = []
+        entries: list[Any] = []
         for index, each in enumerate(value):
             names = self.names(each, (*path, index))
-            found += [self.inlined(each, (*path, index))] if names is None else names
-        return found
+            entries += [self.inlined(each, (*path, index))] if names is None else names
+        return entries
 
 
-def _repeated(document: Document, tagged: _Tagged, faults: list[Any]) -> list[Any]:
+def _repeat_faults(document: Document, tagged: _Tagged, faults: list[Any]) -> list[Any]:
     """Repeat each fault for each of its hospitals, keeping the line numbers."""
-    found: list[Any] = []
+    expanded: list[Any] = []
     origins: list[int] = []
     for index, fault in enumerate(faults):
-        for each in _each(tagged, tagged.inlined(fault, ("faults", index)), index):
-            found.append(each)
+        for each in _expand_fault(tagged, tagged.inlined(fault, ("faults", index)), index):
+            expanded.append(each)
             origins.append(index)
-    if len(found) != len(faults):
+    if len(expanded) != len(faults):
         keep_places(document, "faults", origins)
-    return found
+    return expanded
 
 
-def _each(tagged: _Tagged, fault: Tree, index: int) -> Iterator[Tree]:
+def _expand_fault(tagged: _Tagged, fault: Tree, index: int) -> Iterator[Tree]:
     alone = fault.get("hospital") if isinstance(fault, dict) else None
     names = tagged.names(alone, ("faults", index, "hospital"))
     if names is None or not isinstance(fault, dict):
@@ -133,10 +133,10 @@ def name_positions(document: Document) -> None:
 def hospitals_of(value: "Tree | None") -> Sequence[str]:
     """The hospitals of a file; empty if the value is invalid."""
     try:
-        found = named(5 if value is None else value)
+        names = named(5 if value is None else value)
     except PydanticCustomError:
         return ()
-    return [each for each in found if isinstance(each, str)] if isinstance(found, Sequence) else ()
+    return [each for each in names if isinstance(each, str)] if isinstance(names, Sequence) else ()
 
 
 class _Positions:
@@ -164,11 +164,11 @@ class _Positions:
         return value
 
     def _name(self, text: str) -> str:
-        found = _POSITION.fullmatch(text)
-        if found is None:
+        match = _POSITION.fullmatch(text)
+        if match is None:
             return text
-        place = int(found[1] or 0) + 1
+        place = int(match[1] or 0) + 1
         for names in self._hospitals:
             if place <= len(names):
-                return names[-place] + (found[2] or "")
+                return names[-place] + (match[2] or "")
         return text

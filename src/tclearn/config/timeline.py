@@ -32,8 +32,8 @@ def blocks_of(scenario: Scenario, dataset: Dataset, division: Division, seed: in
         later = (1 - first) / max(1, calendar.arrived(scenario.rounds) - 1)
     else:
         later = section.rate_ppm / PPM / section.blocks_per_year
-    shift, chance = section.drift.population_ppm / PPM, stream(seed, "arrivals")
-    return blocks_by_rate(units_of(dataset), division, (first, later), shift, chance)
+    shift, rng = section.drift.population_ppm / PPM, stream(seed, "arrivals")
+    return blocks_by_rate(units_of(dataset), division, (first, later), shift, rng)
 
 
 def laid_out(
@@ -60,7 +60,7 @@ def laid_out(
         withdrawal_rounds(scenario, index, calendar, seed),
         first_block(division, blocks),
     )
-    division, experts = _experts_apart(scenario, division, patients, seed)
+    division, experts = _separate_experts(scenario, division, patients, seed)
     _check_first_block(scenario, first_block(division, blocks), rounds)
     ready = fitted_on(dataset, first, preparation)
     drift = 0.0 if section is None else section.drift.scanner / section.blocks_per_year
@@ -97,18 +97,18 @@ def _calendar(scenario: Scenario) -> Calendar | None:
     return None if section is None else Calendar(section.rounds_per_year, section.blocks_per_year)
 
 
-def _experts_apart(
+def _separate_experts(
     scenario: Scenario, division: Division, patients: Labels, seed: int
 ) -> tuple[Division, Sequence[Rows]]:
     """The division without the experts' patients, and the rows of these by hospital."""
-    fraction_ppm, generator = scenario.data.expert_fraction_ppm, stream(seed, "experts")
+    fraction_ppm, rng = scenario.data.expert_fraction_ppm, stream(seed, "experts")
     if not fraction_ppm:
         return division, ()
     hospitals, experts = [], []
     for rows in division.hospitals:
         train = rows.train
         try:
-            chosen = expert_rows(patients[train], fraction_ppm, generator)
+            chosen = expert_rows(patients[train], fraction_ppm, rng)
         except DataError as error:
             raise MisfitError(("data", "expert_fraction"), str(error)) from None
         hospitals.append(rows._replace(train=train[np.flatnonzero(~chosen)]))

@@ -131,18 +131,18 @@ def parse_fraction(value: str | float) -> int:
     Raises:
         ScenarioError: It is not from 0 to 1, or not a whole number of millionths.
     """
-    wanted = "expected a fraction from 0 to 1, such as 0.05 or 5 %"
+    expected = "expected a fraction from 0 to 1, such as 0.05 or 5 %"
     if isinstance(value, str):
         number, unit = _split(value)
         if number is None or unit not in ("", "%"):
-            raise ScenarioError(f"{wanted}, found '{shown(value)}'")
+            raise ScenarioError(f"{expected}, found '{shown(value)}'")
         ppm = _EXACT.multiply(number, Decimal(PPM // 100 if unit else PPM))
     else:
         if not 0 <= value <= 1:  # also refuses NaN
-            raise ScenarioError(f"{wanted}, found {value}")
+            raise ScenarioError(f"{expected}, found {value}")
         ppm = _EXACT.multiply(Decimal(repr(value)), Decimal(PPM))
     if ppm > PPM:
-        raise ScenarioError(f"{wanted}, found '{shown(str(value))}'")
+        raise ScenarioError(f"{expected}, found '{shown(str(value))}'")
     if ppm != int(ppm):
         raise ScenarioError(
             f"expected a whole number of millionths, found {shown(str(value))}; round it"
@@ -166,11 +166,11 @@ def parse_delay(text: str, unit: str = "ms") -> int:
     number, own = _split(text)
     if number is None:
         raise ScenarioError(f"expected a delay such as '50 ms', found '{shown(text)}'")
-    known = time_unit(own or unit)
-    if known is None:
+    parsed_unit = time_unit(own or unit)
+    if parsed_unit is None:
         problem = _unknown_unit(number, own or unit, _DURATION)
         raise ScenarioError(problem if own else f"in the heading: {problem}")
-    delay_us = float(number) * (0.001 if known == "ns" else _DURATION.units[known])
+    delay_us = float(number) * (0.001 if parsed_unit == "ns" else _DURATION.units[parsed_unit])
     if delay_us > DURATION_MAX_US:
         raise ScenarioError(f"expected a delay of at most ten years, found '{shown(text)}'")
     return round(delay_us)

@@ -55,14 +55,18 @@ class Withdrawal(Section):
     @property
     def fraction_ppm(self) -> int | None:
         """The fraction that is drawn; None if the patients are named."""
-        said = self.patients
-        return parse_fraction(said) if isinstance(said, str) and said.endswith("%") else None
+        patients = self.patients
+        return (
+            parse_fraction(patients)
+            if isinstance(patients, str) and patients.endswith("%")
+            else None
+        )
 
     @property
     def file(self) -> Path | None:
         """The file that names the patients, if one does."""
-        said = self.patients
-        return Path(said) if isinstance(said, str) and not said.endswith("%") else None
+        patients = self.patients
+        return Path(patients) if isinstance(patients, str) and not patients.endswith("%") else None
 
 
 Withdrawals: TypeAlias = Annotated[
@@ -75,9 +79,9 @@ Withdrawals: TypeAlias = Annotated[
 
 def without_ids(setting: str) -> str:
     """A setting of the command line, without its value if that may list patients."""
-    found = _SETTING_WITH_IDS.fullmatch(setting)
+    match = _SETTING_WITH_IDS.fullmatch(setting)
     return (
-        f"{found[1]}=..."
-        if found and re.search(r"patients\W*?(\[|- |\.\d+=)", setting)
+        f"{match[1]}=..."
+        if match and re.search(r"patients\W*?(\[|- |\.\d+=)", setting)
         else setting
     )

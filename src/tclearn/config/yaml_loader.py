@@ -151,11 +151,11 @@ class _Reader:
             return self._read_stream()
         except MarkedYAMLError as error:
             line = _line_of(error)
-            raise self._typing_fault(line) or self._fault(line, _in_our_words(error)) from None
+            raise self._typing_fault(line) or self._fault(line, _describe_error(error)) from None
         except ReaderError as error:
             line = self._text.count("\n", 0, error.position) + 1
-            found = f"U+{error.character:04X}"
-            raise self._fault(line, f"expected printable text, found {found}") from None
+            code_point = f"U+{error.character:04X}"
+            raise self._fault(line, f"expected printable text, found {code_point}") from None
         except YAMLError as error:
             raise self._fault(1, f"not YAML: {str(error).splitlines()[0]}") from None
 
@@ -198,7 +198,7 @@ class _Reader:
             where = f"{dotted(path)}: no value; give one or remove the key"
             line = self._lines.get(path, _line(event))
             raise self._typing_fault(line) or self._fault(line, where)
-        return str(event.value) if event.style else _plain(event.value)
+        return str(event.value) if event.style else _parse_plain(event.value)
 
     def _sequence(self, path: Path) -> list[Tree]:
         entries: list[Tree] = []
@@ -250,7 +250,7 @@ def _line_of(error: MarkedYAMLError) -> int:
     return 1 if mark is None else int(mark.line) + 1
 
 
-def _in_our_words(error: MarkedYAMLError) -> str:
+def _describe_error(error: MarkedYAMLError) -> str:
     problem = str(error.problem or error.context)
     for beginning, advice in _ADVICE.items():
         if problem.startswith(beginning):
@@ -262,7 +262,7 @@ def _is_null(event: Event) -> bool:
     return isinstance(event, ScalarEvent) and not event.style and event.value in _NULLS
 
 
-def _plain(text: str) -> Tree:
+def _parse_plain(text: str) -> Tree:
     """Convert an unquoted scalar to its value."""
     if text in _BOOLEANS:
         return _BOOLEANS[text]

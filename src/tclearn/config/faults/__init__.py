@@ -86,12 +86,12 @@ __all__ = [
 ]
 
 
-def _with_own(said: object) -> object:
+def _accept_plugin(value: object) -> object:
     """Accept the path of a user's file instead of the name of an attack or a fault."""
     for key in ("attack", "kind"):
-        if isinstance(said, Mapping) and is_own(str(said.get(key, ""))):
-            return {**said, key: "own", "file": said[key]}
-    return said
+        if isinstance(value, Mapping) and is_own(str(value.get(key, ""))):
+            return {**value, key: "own", "file": value[key]}
+    return value
 
 
 Fault: TypeAlias = Annotated[
@@ -113,5 +113,5 @@ Fault: TypeAlias = Annotated[
     | OwnLie
     | Split,
     Field(discriminator="kind"),
-    BeforeValidator(_with_own),
+    BeforeValidator(_accept_plugin),
 ]

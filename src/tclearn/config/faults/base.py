@@ -37,7 +37,6 @@ class FaultContext:
     rounds: int
     protocol: str
     scheme: str
-    """The training scheme."""
     proofs: bool
     """Whether updates carry norm proofs."""
     secure_aggregation: bool
@@ -163,11 +162,11 @@ class BaseFault(Section):
 
     def _round_errors(self, rounds: int) -> Iterator[Break]:
         first, last = self._rounds()
-        wanted = f"expected a round of the run, at most {rounds}"
+        expected = f"expected a round of the run, at most {rounds}"
         if first > rounds:
-            yield ("from_round",), f"{wanted}, found {first}"
+            yield ("from_round",), f"{expected}, found {first}"
         elif last is not None and last > rounds:
-            yield ("until_round",), f"{wanted}, found {last}"
+            yield ("until_round",), f"{expected}, found {last}"
         elif last is not None and last < first:
             yield ("until_round",), f"expected at least from_round, {first}, found {last}"
 
@@ -179,9 +178,9 @@ def breaks_in_faults(run: FaultContext) -> Iterator[Break]:
             yield ("faults", index, *path), message
 
 
-def distinct_names(key: str, names: Sequence[str], known: Collection[str]) -> Iterator[Break]:
+def distinct_names(key: str, names: Sequence[str], hospitals: Collection[str]) -> Iterator[Break]:
     """Check that a list names known hospitals, each once."""
     for index, name in enumerate(names):
-        yield from unknown_hospital((key, index), name, known)
+        yield from unknown_hospital((key, index), name, hospitals)
     for index in repeated(names):
         yield (key, index), f"'{names[index]}' is listed twice"

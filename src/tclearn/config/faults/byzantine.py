@@ -117,8 +117,8 @@ class Equivocate(BaseFault):
     def check(self, run: FaultContext) -> Iterator[Break]:
         if self.what not in SAID and not is_own(run.protocol):
             advice = suggestion(self.what, SAID)
-            wanted = f"expected one of {', '.join(SAID)}, found '{shown(self.what)}'"
-            yield ("what",), wanted + advice
+            expected = f"expected one of {', '.join(SAID)}, found '{shown(self.what)}'"
+            yield ("what",), expected + advice
 
 
 class Slices(BaseFault):
@@ -158,8 +158,8 @@ class Slices(BaseFault):
         yield from distinct_names("validators", self.validators, run.hospitals)
         yield from distinct_names("to", self.to, run.hospitals)
         if self.threshold > (entries := max(1, len(self.validators))):
-            wanted = f"expected a threshold from 1 to {entries} (its number of entries)"
-            yield ("threshold",), f"{wanted}, found {self.threshold}"
+            expected = f"expected a threshold from 1 to {entries} (its number of entries)"
+            yield ("threshold",), f"{expected}, found {self.threshold}"
 
 
 class Bias(BaseFault):
@@ -271,8 +271,10 @@ class Mutate(BaseFault):
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement:
         from ..rng import stream_seed  # loads numpy
 
-        said = digest("tclearn/mutation/v1", [statement.slot, statement_body(statement)]).hex()
-        labels = ("mutate", self.hospital, delivery.receiver, self.field, said)
+        statement_id = digest(
+            "tclearn/mutation/v1", [statement.slot, statement_body(statement)]
+        ).hex()
+        labels = ("mutate", self.hospital, delivery.receiver, self.field, statement_id)
         choice, drawn = divmod(stream_seed(delivery.seed, *labels), PPM)
         if drawn >= self.probability_ppm:
             return statement

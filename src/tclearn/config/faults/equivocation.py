@@ -67,11 +67,11 @@ def exchanged(statement: Statement, exchange: Exchange) -> Statement:
         case Nominate(votes=votes, accepted=named):
             return replace(statement, votes=_sorted(votes, other), accepted=_sorted(named, other))
         case Prepare():
-            return _turned_prepare(statement, exchange)
+            return _swap_prepare(statement, exchange)
         case Confirm(ballot=ballot):
-            return replace(statement, ballot=_turned_ballot(ballot, exchange))
+            return replace(statement, ballot=_swap_ballot(ballot, exchange))
         case Externalized(commit=commit):
-            return replace(statement, commit=_turned_ballot(commit, exchange))
+            return replace(statement, commit=_swap_ballot(commit, exchange))
         case Message(value=value, more=more) | Growing(value=value, more=more):
             # A digest among the rest is exchanged as well: a block's parent, for example.
             rest = tuple(other(Digest(x)) if isinstance(x, bytes) else x for x in more)
@@ -91,17 +91,17 @@ def _sorted(values: Sequence[Digest], other: Callable[[Digest], Digest]) -> tupl
     return tuple(sorted({other(value) for value in values}))
 
 
-def _turned_ballot(ballot: Ballot, exchange: Exchange) -> Ballot:
+def _swap_ballot(ballot: Ballot, exchange: Exchange) -> Ballot:
     return Ballot(ballot.counter, exchange.get(ballot.value, ballot.value))
 
 
-def _turned_prepare(statement: Prepare, exchange: Exchange) -> Prepare:
+def _swap_prepare(statement: Prepare, exchange: Exchange) -> Prepare:
     prepared, prime = (
-        None if ballot is None else _turned_ballot(ballot, exchange)
+        None if ballot is None else _swap_ballot(ballot, exchange)
         for ballot in (statement.prepared, statement.prepared_prime)
     )
     # p' stays below p and incompatible with it: ballots of one counter are ordered by value.
     if prepared is not None and prime is not None and prime >= prepared:
         prime = None
-    ballot = _turned_ballot(statement.ballot, exchange)
+    ballot = _swap_ballot(statement.ballot, exchange)
     return replace(statement, ballot=ballot, prepared=prepared, prepared_prime=prime)

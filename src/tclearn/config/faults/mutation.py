@@ -30,30 +30,30 @@ def mutated(statement: Statement, field: str, values: Sequence[Digest], choice: 
 
 
 def _choices(
-    statement: Statement, wanted: str, values: Sequence[Digest]
+    statement: Statement, target: str, values: Sequence[Digest]
 ) -> Iterator[tuple[str, Any]]:
     """Each small change of each field: its name and the new value."""
     for field in fields(statement):
-        if field.name in _UNTOUCHED or wanted not in (ANY_FIELD, field.name):
+        if field.name in _UNTOUCHED or target not in (ANY_FIELD, field.name):
             continue
         least = 1 if field.name == "slot" else 0
         for value in _near(getattr(statement, field.name), values, least):
             yield field.name, value
 
 
-def _near(found: Any, values: Sequence[Digest], least: int) -> Iterator[Any]:
+def _near(original: Any, values: Sequence[Digest], least: int) -> Iterator[Any]:
     """Values of the same type, close to the original."""
-    if isinstance(found, bool):
-        yield not found
-    elif isinstance(found, int):
-        yield from (near for near in (found - 1, found + 1) if least <= near <= COUNTER_MAX)
-    elif isinstance(found, bytes):
-        yield from (value for value in values if value != found)
-        yield digest("tclearn/mutation/v1", [found])
-    elif isinstance(found, Ballot):
-        for counter in _near(found.counter, values, 1):
-            yield Ballot(counter, found.value)
-        for value in _near(found.value, values, 0):
-            yield Ballot(found.counter, value)
-    elif isinstance(found, tuple):
-        yield from (found[:index] + found[index + 1 :] for index in range(len(found)))
+    if isinstance(original, bool):
+        yield not original
+    elif isinstance(original, int):
+        yield from (near for near in (original - 1, original + 1) if least <= near <= COUNTER_MAX)
+    elif isinstance(original, bytes):
+        yield from (value for value in values if value != original)
+        yield digest("tclearn/mutation/v1", [original])
+    elif isinstance(original, Ballot):
+        for counter in _near(original.counter, values, 1):
+            yield Ballot(counter, original.value)
+        for value in _near(original.value, values, 0):
+            yield Ballot(original.counter, value)
+    elif isinstance(original, tuple):
+        yield from (original[:index] + original[index + 1 :] for index in range(len(original)))
