@@ -16,7 +16,13 @@ from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.watermarking.images import Images, mark_images, trace_images
 from tclearn.fl.watermarking.learnable import mark_learnably, trace_training
-from tclearn.fl.watermarking.seals import ALGORITHM, changed_rows, seal_inside, sealed, unsealed
+from tclearn.fl.watermarking.signatures import (
+    ALGORITHM,
+    changed_rows,
+    seal_inside,
+    sealed,
+    unsealed,
+)
 from tclearn.fl.watermarking.signs import named
 from tclearn.fl.watermarking.tables import mark_table, trace_table
 from tests.support.learning import smooth

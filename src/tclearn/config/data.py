@@ -41,7 +41,7 @@ from tclearn.fl.data.timeline import Timeline
 from tclearn.fl.errors import DataError, SplitError
 from tclearn.fl.planning.patients import dose_planning
 from tclearn.fl.readers.files import FILE_BYTES_MAX
-from tclearn.fl.watermarking.sealed_files import check_sealed
+from tclearn.fl.watermarking.signed_files import check_sealed
 
 from .checks import Path as YamlPath
 from .data_section import DataSection, LabelSection

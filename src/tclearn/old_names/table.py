@@ -31,6 +31,8 @@ MOVED: Final = {
     "fl.harm": "fl.backdoor_detection",
     "fl.history": "fl.adaptive_thresholds",
     "fl.marks": "fl.watermarking",
+    "fl.marks.sealed_files": "fl.watermarking.signed_files",
+    "fl.marks.seals": "fl.watermarking.signatures",
     "fl.membership": "fl.membership_inference",
     "fl.planning.yardsticks": "fl.planning.baselines",
     "fl.prepared": "fl.pipeline",

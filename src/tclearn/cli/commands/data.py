@@ -171,8 +171,8 @@ def seal(
     from tclearn.analysis.watermarking.keys import read_key
     from tclearn.crypto.keys.signature import private_key
     from tclearn.fl.data.arrays import read_arrays
-    from tclearn.fl.watermarking.sealed_files import seal_file, seal_of
-    from tclearn.fl.watermarking.seals import ALGORITHM, seal_inside
+    from tclearn.fl.watermarking.signatures import ALGORITHM, seal_inside
+    from tclearn.fl.watermarking.signed_files import seal_file, seal_of
     from tclearn.osutil.files import write_new
 
     signer = private_key(ALGORITHM, read_key(key, make=True))
@@ -201,7 +201,7 @@ def check_seal(
 
     Exit status: 0 unchanged, 1 changed, 2 usage or I/O.
     """
-    from tclearn.fl.watermarking.sealed_files import changes, in_words, public_key, seal_of
+    from tclearn.fl.watermarking.signed_files import changes, in_words, public_key, seal_of
 
     changed = changes(file, seal or seal_of(file), public_key(signer))
     data = {"sound": not changed, "changed": list(changed)}
@@ -222,8 +222,8 @@ def unseal(
     """
     from tclearn.analysis.watermarking.data_files import arrays_file, images_in
     from tclearn.fl.data.arrays import read_arrays
-    from tclearn.fl.watermarking.sealed_files import public_key
-    from tclearn.fl.watermarking.seals import unsealed
+    from tclearn.fl.watermarking.signatures import unsealed
+    from tclearn.fl.watermarking.signed_files import public_key
     from tclearn.osutil.files import write_new
 
     path = out or file.with_name(f"{file.stem}-original{file.suffix}")

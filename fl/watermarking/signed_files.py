@@ -18,7 +18,7 @@ from ..data.arrays import read_arrays
 from ..errors import SealError
 from ..readers.files import read_bytes
 from ..readers.suffixes import ARRAYS_SUFFIX, suffix_of
-from .seals import ALGORITHM, Seal, changed_rows, sealed
+from .signatures import ALGORITHM, Seal, changed_rows, sealed
 
 SEAL_SUFFIX: Final = ".seal.json"
 """The suffix of the seal, which is stored next to its file."""
