@@ -1,7 +1,7 @@
-"""Data seals: signatures that show whether data were changed.
+"""Data signatures, which show whether data were changed; `tclearn data seal` makes them.
 
-A *detached* seal is stored next to the data. It is a signed Merkle root over the rows, and also
-identifies changed rows. An *embedded* seal is stored in the images. Removing it restores the
+A *detached* signature is stored next to the data. It covers a Merkle root over the rows, and also
+identifies changed rows. An *embedded* signature is stored in the images. Removing it restores the
 originals bit for bit, and every changed pixel is noticed.
 
 Source: Ni, Shi, Ansari and Su, "Reversible data hiding" (IEEE Transactions on Circuits and Systems
@@ -28,7 +28,7 @@ from ..errors import SealError
 from .images import Images
 
 ALGORITHM: Final = Algorithm.ED25519
-"""The signature algorithm of seals; a signature must fit into images."""
+"""The algorithm of data signatures; a signature must fit into images."""
 
 _DETACHED: Final = "tclearn/data-seal/v1"
 _EMBEDDED: Final = "tclearn/image-seal/v1"
@@ -39,7 +39,7 @@ _WHITE: Final = 255
 
 @dataclass(frozen=True, slots=True)
 class Seal:
-    """A detached seal."""
+    """A detached signature."""
 
     leaves: tuple[Digest, ...]
     """The leaf hash of each row, in order."""
@@ -56,7 +56,7 @@ def changed_rows(seal: Seal, leaves: Sequence[Digest], signer: PublicKey) -> tup
     """Return the indices of changed rows; additional rows count as changed.
 
     Raises:
-        SealError: The signer did not sign this seal, or rows are missing.
+        SealError: The signer did not make this signature, or rows are missing.
     """
     try:
         verify_value(signer, _DETACHED, _fields(seal.leaves), seal.signature)
@@ -81,10 +81,10 @@ def seal_inside(images: Images, key: PrivateKey) -> Images:
 
 
 def unsealed(images: Images, signer: PublicKey) -> Images:
-    """Return the originals of sealed images, bit for bit.
+    """Return the originals of signed images, bit for bit.
 
     Raises:
-        SealError: A pixel was changed, or the signer did not seal them.
+        SealError: A pixel was changed, or the signer did not sign them.
     """
     changed = SealError(f"the images have changed since the {signer} sealed them, or carry no seal")
     try:
@@ -132,7 +132,7 @@ def _embed(images: Images, signature: bytes) -> Images:
 
 
 def _extract(images: Images) -> tuple[Images, bytes]:
-    """Undo `_embed`; the result is arbitrary for images without a seal."""
+    """Undo `_embed`; the result is arbitrary for images without a signature."""
     left, right = _pairs(images)
     off = right.astype(np.int16) - left
     bits = np.packbits((off == 1)[(off == 0) | (off == 1)]).tobytes()

@@ -1,4 +1,4 @@
-"""Data files with detached seals: their rows, and which of them were changed."""
+"""Data files with detached signatures: their rows, and which of them were changed."""
 
 import json
 from collections.abc import Iterator
@@ -21,7 +21,7 @@ from ..readers.suffixes import ARRAYS_SUFFIX, suffix_of
 from .signatures import ALGORITHM, Seal, changed_rows, sealed
 
 SEAL_SUFFIX: Final = ".seal.json"
-"""The suffix of the seal, which is stored next to its file."""
+"""The suffix of the signature, which is stored next to its file."""
 NAMED_ROWS_MAX: Final = 5
 """The most changed rows that a message names."""
 
@@ -37,7 +37,7 @@ class Leaf:
 
 
 def leaves(path: Path) -> Iterator[Leaf]:
-    """Yield the leaves of a seal: each row of each array, or each line of a text.
+    """Yield the leaves of a signature: each row of each array, or each line of a text.
 
     Raises:
         DataError: The file cannot be read.
@@ -53,7 +53,7 @@ def leaves(path: Path) -> Iterator[Leaf]:
 
 
 def seal_file(path: Path, key: PrivateKey) -> bytes:
-    """Return the seal of a file.
+    """Return the signature of a file.
 
     Raises:
         DataError: It cannot be read.
@@ -64,11 +64,11 @@ def seal_file(path: Path, key: PrivateKey) -> bytes:
 
 
 def changes(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
-    """Return the rows of a file that have changed since it was sealed.
+    """Return the rows of a file that have changed since it was signed.
 
     Raises:
         DataError: A file cannot be read.
-        SealError: The seal is malformed or not the signer's, or rows are missing.
+        SealError: The signature is malformed or not the signer's, or rows are missing.
     """
     current = list(leaves(path))
     changed = changed_rows(_read_seal(seal), [leaf.value for leaf in current], signer)
@@ -76,15 +76,15 @@ def changes(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
 
 
 def check_sealed(path: Path, signer: str) -> None:
-    """Check that a file is unchanged since the signer sealed it, before training on it.
+    """Check that a file is unchanged since the signer signed it, before training on it.
 
     Args:
-        path: The file; its seal is stored next to it.
+        path: The file; its signature is stored next to it.
         signer: The public key in hexadecimal.
 
     Raises:
         DataError: A file cannot be read.
-        SealError: It was changed, or the seal is not that of the signer.
+        SealError: It was changed, or the signature is not that of the signer.
     """
     changed = changes(path, seal_of(path), public_key(signer))
     if changed:
@@ -98,7 +98,7 @@ def in_words(changed: tuple[str, ...]) -> str:
 
 
 def seal_of(path: Path) -> Path:
-    """The path of a file's seal."""
+    """The path of a file's signature."""
     return path.with_name(path.name + SEAL_SUFFIX)
 
 

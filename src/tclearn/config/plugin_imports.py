@@ -114,7 +114,7 @@ def _forbid(name: str) -> Callable[..., Any]:
 
 
 def _require_seed(name: str, make: Callable[..., Any]) -> Callable[..., Any]:
-    def made(*seed: Any, **more: Any) -> Any:
+    def seeded(*seed: Any, **more: Any) -> Any:
         return make(*seed, **more) if seed or more else _forbid(f"{name} without a seed")()
 
-    return made
+    return seeded
