@@ -112,6 +112,7 @@ MOVED: Final = {
     "scenarios.runtime.own_protocol": "simulation.engine.protocol_plugin",
     "scenarios.runtime.own_state": "simulation.engine.plugin_snapshot",
     "scenarios.scenario": "config",
+    "scenarios.scenario.arrival_section": "config.data_section",
     "scenarios.scenario.later_keys": "config.digest_defaults",
     "scenarios.scenario.own_code": "config.plugins",
     "scenarios.scenario.own_determinism": "config.plugin_imports",
