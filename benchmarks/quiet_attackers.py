@@ -26,8 +26,10 @@ from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
 from tclearn.ledger.format.norm import params_of
 from tclearn.ledger.poisoner_search import Roster, Search, search_after
-from tclearn.simulation.coalition.bootstrap import Coalition, batch_training_of, found
-from tclearn.simulation.coalition.learning.learner import Learner
+from tclearn.simulation.coalition.bootstrap import Coalition, batch_training_of, found, make_trainer
+from tclearn.simulation.coalition.learning.candidates import apply_total
+from tclearn.simulation.coalition.learning.prover import Prover
+from tclearn.simulation.coalition.learning.validator import Validator
 
 POISONER = NodeId("hospital-4")
 MADE_BY = Provenance({}, sha256(b""))
@@ -57,21 +59,19 @@ def play(scenario: Scenario, coalition: Coalition) -> Iterator[Round]:
     plan, batch = coalition.plan, batch_training_of(scenario, coalition)
     assert plan.norm is not None
     rule, params = plan.norm.rule, params_of(plan.norm.rule)
-    learners = [
-        Learner(node, node, share, plan, coalition.poisonings.get(node, ()), batch)
-        for node, share in zip(scenario.hospitals, coalition.cohort.shares, strict=True)
-    ]
+    trainers = [make_trainer(scenario, coalition, node, batch) for node in scenario.hospitals]
+    validators = [Validator(each.data) for each in trainers]
     quorum = coalition.quorum_sets[POISONER].threshold
-    roster = Roster(frozenset(coalition.nodes), quorum, len(learners) - quorum, coalition.chain_id)
+    roster = Roster(frozenset(coalition.nodes), quorum, len(trainers) - quorum, coalition.chain_id)
     model, search, step, slot, accepted = coalition.first_model.file, Search(), 0, 2, True
     for number in range(1, scenario.rounds + 1):
         batch.round_numbers.opened(slot, number)
-        sent = {}
-        for each in learners:
-            each.follow(search.stage, step, model)
-            each.train(slot, model, drawn=not accepted or bool(search.groups))
-            if search.admits(each.node) and each.can_prove(slot):
-                sent[each.node] = each.origin(slot).integers
+        rules, sent = plan.round_rules(model, search.stage, step), {}
+        drawn = not accepted or bool(search.groups)
+        for trainer, validator in zip(trainers, validators, strict=True):
+            update = trainer.train(slot, model, rules, validator.threshold, drawn=drawn)
+            if search.admits(trainer.data.node) and Prover(trainer.data, rules).can_prove(update):
+                sent[trainer.data.node] = update.integers
         refused = frozenset(filter(search.admits, roster.nodes)).difference(sent)
         authors = frozenset(sent if len(sent) >= search.authors_min(quorum) else ())
         slot, accepted = slot + (2 if authors else 1), False
@@ -79,11 +79,11 @@ def play(scenario: Scenario, coalition: Coalition) -> Iterator[Round]:
             total = np.array(list(sent.values())).sum(0)
             padding = ((0, 0), (0, params.payload - params.width), (0, 0))
             payload = encode_payload(np.pad(commitment.place(params, total), padding))
-            aggregate = learners[0].opened(model, payload, len(sent))
+            aggregate = apply_total(plan, model, payload, len(sent), step)
             measured = plan.measure(aggregate.file, aggregate.claim)
-            if accepted := sum(each.judge(measured).accept for each in learners) >= quorum:
+            if accepted := sum(each.judge(measured).accept for each in validators) >= quorum:
                 model = aggregate.file
-                for each in learners:
+                for each in validators:
                     each.adopt(model, aggregate.claim.global_score_ppm)
             if rule.adaptive is not None:
                 step = rule.adaptive.step_after(step, int(total[-1]), len(sent))

@@ -10,11 +10,12 @@ from tclearn.config.errors import MisfitError
 from tclearn.config.load import parse
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.reputation import refusal_of
+from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
 from tclearn.simulation.coalition.bootstrap import found as founded
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.hospital.validation import COMBINED_REASON
-from tclearn.simulation.coalition.learning.learner import Learner
+from tclearn.simulation.coalition.learning.candidates import admit_updates, negate_weights
 from tests.support.engine import MADE_BY, faults, run
 
 ADMITTING = """
@@ -84,20 +85,10 @@ admission: {{}}
     assert outcome.accepted_count >= 11
 
 
-class _Cheat:
-    """The learning side of a leader that puts another model beside true updates."""
-
-    def __init__(self, learner: Learner) -> None:
-        self._learner = learner
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._learner, name)
-
-    def admitted(self, *given: Any) -> Any:
-        """What the round makes, with every weight turned around."""
-        made, fates = self._learner.admitted(*given)
-        assert made is not None
-        return self._learner.spoiled(made), fates
+def _admit_and_negate(plan, *arguments):
+    """A leader's aggregation that puts another model beside true updates."""
+    candidate, statuses = admit_updates(plan, *arguments)
+    return negate_weights(plan, candidate), statuses
 
 
 def test_a_leader_that_combines_otherwise_is_refused(
@@ -108,7 +99,7 @@ def test_a_leader_that_combines_otherwise_is_refused(
     def admit(self: ClearAggregation, parts: Any) -> Any:
         with monkeypatch.context() as patch:
             if self._slot.leader == "hospital-2":
-                patch.setattr(self._slot, "learner", _Cheat(self._slot.learner))
+                patch.setattr(clear, "admit_updates", _admit_and_negate)
             return original(self, parts)
 
     monkeypatch.setattr(ClearAggregation, "_admit", admit)

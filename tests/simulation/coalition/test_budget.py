@@ -10,7 +10,7 @@ import pytest
 
 from tclearn.config.load import parse
 from tclearn.simulation.coalition.bootstrap import found
-from tclearn.simulation.coalition.learning.learner import Learner
+from tclearn.simulation.coalition.learning.trainer import Trainer
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.wire.signer import Signer
 from tclearn.simulation.engine.directory import RunDirectory
@@ -113,7 +113,7 @@ def test_a_hospital_whose_budget_is_spent_sends_nothing_more(tmp_path):
 
 
 def test_a_run_fails_if_a_hospital_ignores_its_budget(tmp_path, monkeypatch):
-    monkeypatch.setattr(Learner, "charge", lambda *_: True)
+    monkeypatch.setattr(Trainer, "charge", lambda *_: True)
     done = with_extra_turns(tmp_path)
     assert done.outcome.unexpected == ("budget",)
     assert max(done.outcome.privacy_loss.epsilon.values()) > PRIVACY["epsilon"]

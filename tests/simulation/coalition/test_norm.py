@@ -15,9 +15,10 @@ from tclearn.ledger.evidence.verify import FalseProof, check_evidence, decode_ev
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.notice import Misconduct
+from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.bootstrap import found
 from tclearn.simulation.coalition.learning import norms
-from tclearn.simulation.coalition.learning.learner import Learner
+from tclearn.simulation.coalition.learning.candidates import apply_total, make_candidate
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
@@ -119,19 +120,15 @@ def test_a_poisoner_that_keeps_to_the_bound_moves_the_model_by_no_more(tmp_path:
 def test_a_leader_whose_model_is_not_the_sum_of_what_was_proven_is_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """hospital-1 proposes a model of its own under sound proofs."""
-    combine = Learner.combine
+    """Each leader proposes a model of its own under sound proofs."""
 
-    def another(self: Learner, base_file: bytes, updates: Any, total: bytes) -> Candidate:
-        honest = combine(self, base_file, updates, total)
-        if updates[0].author != "hospital-1":
-            return honest
-        weights = from_bytes(self.model, honest.file)
+    def another(plan, *arguments) -> Candidate:
+        weights = from_bytes(plan.model, apply_total(plan, *arguments).file)
         for tensor in weights.values():
             tensor += 0.01
-        return self._candidate(to_bytes(weights))
+        return make_candidate(plan, to_bytes(weights))
 
-    monkeypatch.setattr(Learner, "combine", another)
+    monkeypatch.setattr(clear, "apply_total", another)
     outcome, report = run(tmp_path, scenario())
     assert outcome.rounds[0].type is RecordType.REJECTED
     assert outcome.rounds[0].reject_reasons == {"sum": 4}

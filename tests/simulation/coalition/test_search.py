@@ -18,7 +18,8 @@ from tclearn.ledger.format.block import core_hash
 from tclearn.ledger.poisoner_search import Search, SearchStage
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.hospital.message_checks import check_proofs
-from tclearn.simulation.coalition.learning.learner import Learner
+from tclearn.simulation.coalition.learning.prover import Prover
+from tclearn.simulation.coalition.state.slot import Slot
 from tclearn.simulation.coalition.wire.verifier import Verifier
 from tclearn.simulation.runs.defences import defence_rows, search_result
 from tests.support.engine import run
@@ -163,14 +164,15 @@ def test_hospitals_refuse_a_false_count(aggregation, tmp_path, monkeypatch):
 
 
 def test_a_proof_for_a_direction_of_the_poisoners_choice_is_left_out(tmp_path, monkeypatch):
-    follow = Learner.follow
+    open_slot = Slot.__init__
 
-    def without_direction(learner, *rules):
-        follow(learner, *rules)
-        if learner.node == "hospital-3" and learner.direction:
-            learner.direction = bytes(len(learner.direction))
+    def without_direction(slot, mine):
+        open_slot(slot, mine)
+        if slot.node == "hospital-3" and slot.rules.direction:
+            slot.rules = replace(slot.rules, direction=bytes(len(slot.rules.direction)))
+            slot.prover = Prover(mine.data, slot.rules)
 
-    monkeypatch.setattr(Learner, "follow", without_direction)
+    monkeypatch.setattr(Slot, "__init__", without_direction)
     done = run(tmp_path, SEARCHING, faults=[POISON | {"hospital": "hospital-3"}])
     assert "BAD_DIRECTION" in done.lines("refuse")[0]["reason"]
     assert done.outcome.accepted_count == 2

@@ -26,10 +26,11 @@ from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE, read_record_list
 from tclearn.simulation.adversaries import expanded
-from tclearn.simulation.coalition.bootstrap import batch_training_of, learner_of
+from tclearn.simulation.coalition.bootstrap import batch_training_of, make_trainer
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.coalition.learning.norms import proof_randomness
 from tclearn.simulation.coalition.learning.salts import Records
+from tclearn.simulation.coalition.learning.validator import Validator
 from tclearn.simulation.coalition.wire.verifier import Verifier
 from tclearn.simulation.runs.inputs import RunInputs
 from tclearn.simulation.runs.walk import ChainStep, walk
@@ -115,9 +116,10 @@ class _Trainer:
             batch_training_of(scenario, coalition),
             scenario.model_copy(update={"faults": ()}),
         )
-        self._learners = {
-            each: learner_of(honest, coalition, each, batch) for each in scenario.instances
+        self._trainers = {
+            each: make_trainer(honest, coalition, each, batch) for each in scenario.instances
         }
+        self._validators = {name: Validator(each.data) for name, each in self._trainers.items()}
         self._seed, self._data, self._blobs = scenario.seed, data, BlobStore(run / BLOBS_FOLDER)
         self._opened: dict[tuple[NodeId, int], Records] = {}
         for node in data.secrets:  # of random salts, only those of the newest root are left
@@ -132,21 +134,24 @@ class _Trainer:
         opened = self._opened.get((entry.author, state.round_count + 1))
         if opened is not None and opened != self._data.records(entry.author, state):
             return "RECORDS_DIFFER"
-        instances = (name for name, each in self._learners.items() if each.node == entry.author)
+        instances = (
+            name for name, each in self._trainers.items() if each.data.node == entry.author
+        )
         follows = any(self._follows(each, entry, state) for each in instances)
         return None if follows else "UPDATE_DIFFERS"
 
     def _follows(self, instance: str, entry: UpdateEntry, state: ChainState) -> bool:
-        learner, slot = self._learners[instance], state.height + 1
+        trainer, validator = self._trainers[instance], self._validators[instance]
+        slot = state.height + 1
         base = self._blobs.get(state.model.file)
-        learner.follow_data(self._data, state, lambda model: self._blobs.get(model.file))
-        learner.follow(state.search.stage, state.bound_step, base)
-        norm = learner.norm
+        trainer.data.load_round(self._data, state)
+        validator.recalibrate(self._data, state, lambda model: self._blobs.get(model.file))
+        rules = trainer.data.plan.round_rules(base, state.search.stage, state.bound_step)
+        norm = rules.norm
         hidden = state.genesis.masks or (norm is not None and norm.encrypted)
         drawn = hidden and (not state.is_new or bool(state.search.groups))
-        update = learner.train(slot, base, drawn=drawn)
-        integers = learner.origin(slot).integers
-        learner.discard(slot)
+        update = trainer.train(slot, base, rules, validator.threshold, drawn=drawn)
+        integers = update.integers
         if norm is None or integers is None or entry.proof is None:
             return update_digest(update) == entry.update
         secret = proof_randomness(self._seed, (instance, slot))[0]

@@ -44,13 +44,14 @@ from .keys import first_secrets_of, later_keys_of, sum_keys_of, voting_key, witn
 from .learning.batch_training import BatchTraining, TrainingJob
 from .learning.candidates import model_file
 from .learning.committed_data import CommittedData
-from .learning.learner import Learner
+from .learning.local_data import LocalData
 from .learning.norms import Norm
 from .learning.plan import TrainingPlan
 from .learning.planning import first_model_of, training_plan
 from .learning.poisoning import Poisoning, poisonings_of, reported_targets
 from .learning.round_numbers import RoundNumbers
 from .learning.salts import drawn_secrets
+from .learning.trainer import Trainer
 from .wire.joint_key import SumKeys
 
 
@@ -293,15 +294,14 @@ def batch_training_of(
     return BatchTraining(coalition.plan, jobs, rounds or RoundNumbers(), together=together)
 
 
-def learner_of(
+def make_trainer(
     scenario: Scenario, coalition: Coalition, instance: str, batch: BatchTraining
-) -> Learner:
-    """The learner of an instance, with the faults of its hospital."""
+) -> Trainer:
+    """Return the trainer of an instance, with the data and the faults of its hospital."""
     node = NodeId(hospital_of(instance))
     share = coalition.cohort.shares[scenario.hospitals.index(node)]
-    poisonings = coalition.poisonings.get(node, ())
-    learner = Learner(instance, node, share, coalition.plan, poisonings, batch)
-    learner.respects_consent = not any(
+    respects_consent = not any(
         isinstance(each, IgnoreConsent) and each.hospital == node for each in scenario.faults
     )
-    return learner
+    data = LocalData(instance, share, coalition.plan, batch, respects_consent=respects_consent)
+    return Trainer(data, coalition.poisonings.get(node, ()), batch)

@@ -32,13 +32,15 @@ from tclearn.ledger.state import ChainState
 
 from ..adversaries.interposer import Interposer, interposer_of
 from ..engine.findings import Ending, Invariant, Status
-from .bootstrap import Coalition, batch_training_of, learner_of
+from .bootstrap import Coalition, batch_training_of, make_trainer
 from .evaluation import on_test
 from .hospital.validation import REFUSALS_MAX, judge_end
-from .learning.candidates import model_candidate
-from .learning.learner import Learner
+from .learning.candidates import admit_updates, average_updates, model_candidate
+from .learning.plan import RoundRules
 from .learning.privacy import budget_findings, privacy_loss
+from .learning.prover import Prover
 from .learning.round_numbers import RoundNumbers
+from .learning.validator import Validator
 from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
 from .outcome import Outcome
@@ -87,17 +89,19 @@ class _Run:
         self.model = coalition.first_model.file
         self._rounds = RoundNumbers()
         batch = batch_training_of(scenario, coalition, self._rounds)
-        self._learners: dict[NodeId, Learner] = {}
+        self._trainers = {
+            node: make_trainer(scenario, coalition, node, batch) for node in scenario.hospitals
+        }
+        self._validators = {node: Validator(each.data) for node, each in self._trainers.items()}
         self._liars: dict[NodeId, Interposer] = {}
         for node in scenario.hospitals:
-            self._learners[node] = learner_of(scenario, coalition, node, batch)
             liar = interposer_of(scenario.faults, node, scenario.instances, scenario.seed)
             if liar is not None:
                 self._liars[node] = liar
         self._pools = {
             node: EvidencePool(node, genesis, lambda _: None) for node in coalition.nodes
         }
-        honest = frozenset(map(str, self._learners.keys() - self._liars.keys()))
+        honest = frozenset(map(str, self._validators.keys() - self._liars.keys()))
         self._first = min(honest, default="")
         self.checker = InvariantChecker(genesis, honest, honest, coalition.poisonings)
         self.recorder = Recorder(
@@ -120,8 +124,9 @@ class _Run:
             files = {**self._files, self.state.model: self.model}
             self._files = {each.model: files[each.model] for each in self.state.models}
             self._plan = replace(self._plan, global_set=data.global_set(self.state))
-            for learner in self._learners.values():
-                learner.follow_data(data, self.state, self._files.__getitem__)
+            for node, trainer in self._trainers.items():
+                trainer.data.load_round(data, self.state)
+                self._validators[node].recalibrate(data, self.state, self._files.__getitem__)
         self._decide(*self._candidate())
 
     def _candidate(self) -> tuple[Body | None, Mapping[NodeId, Validated]]:
@@ -138,30 +143,30 @@ class _Run:
         if state.round_count >= state.genesis.round_count:
             end = end_of(state)
             judged = judge_end(slot, candidate_digest(end), end, state)
-            return end, dict.fromkeys(self._learners, judged)
+            return end, dict.fromkeys(self._validators, judged)
         return self._round(slot, leader)
 
     def _round(self, slot: int, leader: NodeId) -> tuple[Body | None, Mapping[NodeId, Validated]]:
         """Train, combine and judge."""
         state, scheme = self.state, self._scenario.training.scheme
-        authors = sorted(self._learners.keys() - state.excluded)
+        authors = sorted(self._trainers.keys() - state.excluded)
         if scheme == "sequential":
             authors = [each for each in authors if each == leader]
         if self._plan.privacy is not None:
             authors = [each for each in authors if self.sent[each] < self._plan.privacy.updates_max]
         self.sent.update(authors)
-        updates, entries = [], []
+        updates, entries, rules = [], [], RoundRules()
         for author in authors:
-            learner = self._learners[author]
-            update = learner.train(slot, self.model)
-            entry = learner.entry(update)
-            self.recorder.updates.submitted(author, slot, entry, learner.origin(slot))
+            trainer = self._trainers[author]
+            update = trainer.train(slot, self.model, rules, self._validators[author].threshold)
+            entry = Prover(trainer.data, rules).make_entry(update)
+            self.recorder.updates.submitted(author, slot, entry, update.origin)
             updates.append(update)
             entries.append(entry)
         made, fates = self._combined(leader, updates) if updates else (None, ())
         if made is None:
             late = Validated(slot, NO_CANDIDATE, accept=False, reason=REASON_DEADLINE, scores=())
-            return None, dict.fromkeys(self._learners, late)
+            return None, dict.fromkeys(self._validators, late)
         chosen = tuple(
             entry
             for entry, fate in zip(entries, fates, strict=True)
@@ -175,18 +180,18 @@ class _Run:
     def _combined(
         self, leader: NodeId, updates: Sequence[Update]
     ) -> tuple[Candidate | None, Sequence[UpdateStatus]]:
-        learner = self._learners[leader]
-        if learner.combines:
-            return learner.admitted(self.model, updates)
-        return learner.combine(self.model, updates, b""), [UpdateStatus.ADMITTED] * len(updates)
+        plan = self._trainers[leader].data.plan
+        if plan.combination is not None:
+            return admit_updates(plan, self.model, updates)
+        return average_updates(plan, self.model, updates), [UpdateStatus.ADMITTED] * len(updates)
 
     def _judged(
         self, slot: int, name: Digest, made: Candidate, refused: tuple[tuple[str, int], ...]
     ) -> Iterator[tuple[NodeId, Validated]]:
         """Each hospital's measurement; measurements that are equal for all are made once."""
         found = self._plan.measure(made.file, made.claim)
-        for node, learner in self._learners.items():
-            said = learner.judge(found)
+        for node, validator in self._validators.items():
+            said = validator.judge(found)
             scores = tuple(sorted((*said.scores.items(), *refused)))
             yield node, Validated(slot, name, said.accept, said.reason.value, scores)
 
@@ -207,7 +212,7 @@ class _Run:
             self.checker.said(node, verdict)
             self.recorder.said(node, verdict, core.time_us)
             verdicts.append(VerdictSeal(node, *parts, UNSIGNED))
-        votes = tuple(VoteSeal(node, UNSIGNED) for node in sorted(self._learners))
+        votes = tuple(VoteSeal(node, UNSIGNED) for node in sorted(self._validators))
         self._append(Block(core, Seal(verdicts=tuple(verdicts), votes=votes)))
 
     def _told(self, node: NodeId, said: Validated, leader: NodeId) -> Validated:
@@ -222,8 +227,8 @@ class _Run:
             self.checker.appended(self._first, block, block.core.time_us)
         row = self.recorder.appended(block, block.core.time_us)
         if isinstance(block.core.body, ModelCandidate):
-            for learner in self._learners.values():
-                learner.tried(self._proposed)
+            for validator in self._validators.values():
+                validator.record_candidate(self._proposed)
         if (
             block.core.type is RecordType.ACCEPTED
             and row is not None
@@ -231,8 +236,8 @@ class _Run:
         ):
             self.model = self._proposed
             measured = {each.node: dict(each.scores).get("local") for each in block.seal.verdicts}
-            for node, learner in self._learners.items():
-                learner.adopt(self.model, row.global_score, measured[node])
+            for node, validator in self._validators.items():
+                validator.adopt(self.model, row.global_score, measured[node])
 
 
 def models_by_round(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[int, bytes]]:

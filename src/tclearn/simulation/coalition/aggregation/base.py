@@ -18,6 +18,8 @@ from tclearn.ledger.secure_aggregation.masking import UpdateContext
 
 from ...engine.payload import Cost, Effects, Work
 from ..learning.candidates import model_candidate
+from ..learning.trainer import TrainedUpdate
+from ..learning.update_log import Origin
 from ..state.slot import Slot
 from ..wire.messages import UpdateMessage
 
@@ -71,7 +73,7 @@ class Aggregation(ABC):
         self._slot = slot
 
     @abstractmethod
-    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+    def contribute(self, update: TrainedUpdate) -> tuple[Contribution, Cost]:
         """Prove, protect and sign this hospital's update; also return the simulated time."""
 
     @abstractmethod
@@ -106,7 +108,7 @@ class Aggregation(ABC):
         """Act on an expired timer."""
         return ()
 
-    def train(self, number: int, base: Digest, file: bytes) -> tuple[Update, Cost]:
+    def train(self, number: int, base: Digest, file: bytes) -> tuple[TrainedUpdate, Cost]:
         """Train the update of a slot from a model; also return the simulated time.
 
         After a failed round and in group tests, hidden updates are trained on a random half of the
@@ -115,8 +117,10 @@ class Aggregation(ABC):
         slot = self._slot
         repeated = not slot.state.is_new and base == slot.state.model.tensors
         drawn = self.hides and (repeated or bool(slot.state.search.groups))
-        update = slot.learner.train(number, file, drawn=drawn)
-        needed_us = slot.costs.train_us(slot.learner.train_count, slot.scenario.training.epochs)
+        update = slot.mine.trainer.train(
+            number, file, slot.rules, slot.mine.validator.threshold, drawn=drawn
+        )
+        needed_us = slot.costs.train_us(slot.mine.data.train_count, slot.scenario.training.epochs)
         return update, {Work.TRAIN: needed_us}
 
     # For subclasses
@@ -133,13 +137,13 @@ class Aggregation(ABC):
             raise SimulationError("expected a coalition that proves norms")
         return rule
 
-    def _sign(self, entry: UpdateEntry) -> bytes:
+    def _sign(self, entry: UpdateEntry, origin: Origin) -> bytes:
         """Sign this hospital's update, and report it to the observer."""
         slot, place = self._slot, self._place
         slot.mine.signature_count += 1
-        origin = slot.learner.origin(place.slot)
         slot.observer.submitted(slot.config.instance, place.slot, entry, origin)
-        if slot.mine.own_updates is not None and not slot.learner.is_impersonated(place.slot):
+        impersonated = slot.mine.trainer.is_impersonated(place.slot, slot.rules)
+        if slot.mine.own_updates is not None and not impersonated:
             slot.mine.own_updates.add(entry.update)  # a thief does not write to the hospital's log
         return slot.signer.sign_update(place.slot, place.parent, place.base, entry)
 

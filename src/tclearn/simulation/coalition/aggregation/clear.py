@@ -9,7 +9,9 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import check_total
 
 from ...engine.payload import NO_COST, Cost, Effects, Work
+from ..learning.candidates import admit_updates, apply_total, average_updates, negate_weights
 from ..learning.norms import sum_of_payloads
+from ..learning.trainer import TrainedUpdate
 from ..learning.triggers import obeys
 from ..wire.messages import UpdateMessage
 from .base import Aggregation, Contribution
@@ -20,50 +22,52 @@ class ClearAggregation(Aggregation):
 
     hides = False
 
-    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+    def contribute(self, update: TrainedUpdate) -> tuple[Contribution, Cost]:
         """Sign the update, with a norm proof if the scenario asks for one."""
         slot = self._slot
-        made = slot.learner.prove(update.sample_count, self._place, None)
+        made = slot.prover.prove(update, self._place, None)
         if made is None:
-            entry = slot.learner.entry(update)
-            return Contribution(update, entry, self._sign(entry)), NO_COST
-        own = Contribution(update, made.entry, self._sign(made.entry), made.file, made.payload)
+            entry = slot.prover.make_entry(update)
+            return Contribution(update, entry, self._sign(entry, update.origin)), NO_COST
+        signature = self._sign(made.entry, update.origin)
+        own = Contribution(update, made.entry, signature, made.file, made.payload)
         return own, {Work.PROVE: slot.costs.prove_us(update.delta.numel())}
 
     def check(self, message: UpdateMessage) -> Contribution:
         """Check that the update matches the signed digest or the proven commitment."""
-        learner, entry = self._slot.learner, message.entry
-        if learner.norm is None:
-            delta = delta_from_bytes(learner.model, message.delta)
+        norm, entry = self._slot.rules.norm, message.entry
+        if norm is None:
+            delta = delta_from_bytes(self._slot.plan.model, message.delta)
         else:
             file = self._check_proof(message, committed=True)
             values = check_total(self._rule, [file.commitment], message.payload)
-            delta = learner.norm.update_of(values)
+            delta = norm.update_of(values)
         update = Update(entry.author, delta, entry.sample_count)
-        if learner.norm is None and (found := update_digest(update)) != entry.update:
+        if norm is None and (found := update_digest(update)) != entry.update:
             raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", found.hex())
         return Contribution(update, entry, message.signature, message.proof, message.payload)
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the aggregate. A framing leader pairs a bad model with its victim's update."""
-        slot, learner, interposer = self._slot, self._slot.learner, self._slot.config.interposer
+        slot, plan, interposer = self._slot, self._slot.plan, self._slot.config.interposer
         victim = None if interposer is None else interposer.victim(slot.number)
         framed = [part for part in parts if part.entry.author == victim]
         parts = framed or [part for part in parts if not self._plants_backdoor(part)]
         if not parts:
             return ()
-        if learner.combines and not framed:
+        if plan.combination is not None and not framed:
             return self._admit(parts)
-        total = b""
-        if learner.norm is not None:
+        if plan.norm is None:
+            total, model = b"", average_updates(plan, slot.model, _updates(parts))
+        else:
             total = sum_of_payloads(self._rule, [part.payload for part in parts])
-        model = learner.combine(slot.model, _updates(parts), total)
-        return self._propose_model(learner.spoiled(model) if framed else model, parts, total)
+            model = apply_total(plan, slot.model, total, len(parts), slot.state.bound_step)
+        return self._propose_model(negate_weights(plan, model) if framed else model, parts, total)
 
     def _plants_backdoor(self, part: Contribution) -> bool:
         """Whether an update alone would bring a recalled backdoor back. Attackers do not check."""
-        slot, plan = self._slot, self._slot.learner.plan
-        if not slot.state.triggers or part.update is None or slot.learner.attacks(slot.number):
+        slot, plan = self._slot, self._slot.plan
+        if not slot.state.triggers or part.update is None or slot.mine.trainer.attacks(slot.number):
             return False
         weights = apply(plan.model, from_bytes(plan.model, slot.model), part.update.delta)
         found = obeys(plan, weights, slot.state.triggers)
@@ -75,7 +79,7 @@ class ClearAggregation(Aggregation):
     def _admit(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the aggregate of the admitted updates, if any, and attach all for checking."""
         slot = self._slot
-        model, statuses = slot.learner.admitted(slot.model, _updates(parts))
+        model, statuses = admit_updates(slot.plan, slot.model, _updates(parts))
         if model is None:
             return ()
         pairs = zip(parts, statuses, strict=True)

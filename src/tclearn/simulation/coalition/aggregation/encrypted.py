@@ -6,11 +6,12 @@ from typing import Final
 
 from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import sha256
-from tclearn.fl.update import Update
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.storage.sign_state import ConflictError
 
 from ...engine.payload import NO_COST, Cost, Effects, Post, Refused, Wait, Work
+from ..learning.candidates import apply_total
+from ..learning.trainer import TrainedUpdate
 from ..state.slot import Slot
 from ..wire.handlers import handles
 from ..wire.joint_key import ciphertexts_of, read_encrypted
@@ -39,16 +40,16 @@ class EncryptedAggregation(Aggregation):
         self._sum: SumOpening | None = None
         self._requests: list[SumRequest] = []
 
-    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+    def contribute(self, update: TrainedUpdate) -> tuple[Contribution, Cost]:
         """Prove and encrypt the update; sign its entry and its ciphertexts."""
         slot, place = self._slot, self._place
-        made = slot.learner.prove(update.sample_count, place, self._keys)
+        made = slot.prover.prove(update, place, self._keys)
         if made is None:
             raise SimulationError("expected encrypted updates to be proven")
         own = Contribution(
             update=None,
             entry=made.entry,
-            signature=self._sign(made.entry),
+            signature=self._sign(made.entry, update.origin),
             proof=made.file,
             payload=made.payload,
             payload_signature=slot.signer.sign_payload(
@@ -187,7 +188,8 @@ class EncryptedAggregation(Aggregation):
             return ()
         self._sum = None
         self._suspect(found)
-        made = self._slot.learner.opened(self._slot.model, total, len(found.parts))
+        slot = self._slot
+        made = apply_total(slot.plan, slot.model, total, len(found.parts), slot.state.bound_step)
         return self._propose_model(made, found.parts, total)
 
     def _suspect(self, found: SumOpening) -> None:

@@ -9,7 +9,6 @@ from dataclasses import replace
 from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.update import Update
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import check_direction, direction_digest
 from tclearn.ledger.secure_aggregation.masking import (
@@ -21,6 +20,7 @@ from tclearn.ledger.secure_aggregation.masking import (
 from tclearn.ledger.state import epoch_of, roster_of
 
 from ...engine.payload import Cost, Effects, Work
+from ..learning.trainer import TrainedUpdate
 from ..wire.messages import UpdateMessage
 from .base import Aggregation, Contribution, attestations_of
 
@@ -41,25 +41,25 @@ class MaskedAggregation(Aggregation):
         """False if this hospital was absent when the keys were made."""
         return self._slot.mine.masks is not None
 
-    def contribute(self, update: Update) -> tuple[Contribution, Cost]:
+    def contribute(self, update: TrainedUpdate) -> tuple[Contribution, Cost]:
         """Mask, prove and sign the update, and remember it for a dispute."""
         hidden, cost = self._hide(update, self._place)
         self._slot.mine.memory.hidden = hidden
         files = (hidden.proof, hidden.payload, hidden.pledge)
-        return Contribution(None, hidden.entry, self._sign(hidden.entry), *files), cost
+        signature = self._sign(hidden.entry, update.origin)
+        return Contribution(None, hidden.entry, signature, *files), cost
 
     def hide_again(self, place: UpdateContext) -> tuple[MaskedContribution, Cost]:
         """Recompute a masked update after a crash: all of its inputs are on the disk."""
         update, training = self.train(place.slot, place.base, self._slot.model)
-        self._slot.learner.origin(place.slot)  # the observer has it already
         hidden, hiding = self._hide(update, place)
         return hidden, {**training, **hiding}
 
-    def _hide(self, update: Update, place: UpdateContext) -> tuple[MaskedContribution, Cost]:
+    def _hide(self, update: TrainedUpdate, place: UpdateContext) -> tuple[MaskedContribution, Cost]:
         slot, keys, length = self._slot, self._slot.mine.masks, update.delta.numel()
         if keys is None:
             raise SimulationError(f"expected {slot.node} to have the keys of the epoch")
-        hidden = slot.learner.hide(epoch_of(slot.state).threshold, update.sample_count, place, keys)
+        hidden = slot.prover.mask(update, place, keys, epoch_of(slot.state).threshold)
         return hidden, {
             Work.PROVE: slot.costs.prove_us(length),
             Work.MASK: slot.costs.mask_us(length, len(slot.state.members.nodes)),
@@ -70,7 +70,7 @@ class MaskedAggregation(Aggregation):
         if not self._slot.state.search.admits(message.entry.author):
             raise Violation("BAD_AUTHOR", "an author that the search admits", message.entry.author)
         file = self._check_proof(message, committed=False)
-        check_direction(message.entry, file, direction_digest(self._slot.learner.direction))
+        check_direction(message.entry, file, direction_digest(self._slot.rules.direction))
         check_hidden(self._rule, message.entry, message.pledge, message.payload, self._slot.state)
         files = (message.proof, message.payload, message.pledge)
         return Contribution(None, message.entry, message.signature, *files)
@@ -81,7 +81,7 @@ class MaskedAggregation(Aggregation):
         if len(parts) < slot.state.search.authors_min(epoch_of(slot.state).threshold):
             return ()
         entries = tuple(part.entry for part in parts)
-        payloads, direction = [part.payload for part in parts], slot.learner.direction
+        payloads, direction = [part.payload for part in parts], slot.rules.direction
         candidate, masked = collected(entries, payloads, slot.state, direction_digest(direction))
         if interposer is not None and interposer.adds_wrongly(slot.number):
             masked = bytes([masked[0] ^ 1]) + masked[1:]

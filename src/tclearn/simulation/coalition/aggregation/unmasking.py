@@ -15,7 +15,7 @@ from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
 from tclearn.ledger.secure_aggregation.unmasking_state import CollectedSum
 
 from ...engine.payload import NO_COST, Cost, Effect, Effects, Post, Refused, Wait
-from ..learning.candidates import model_candidate
+from ..learning.candidates import apply_total, model_candidate
 from ..state.memory import UnmaskingProgress
 from ..state.slot import Slot
 from ..wire.handlers import handles
@@ -96,7 +96,7 @@ class Unmasking:
         if total is None:
             motion = slot.mine.evidence.next_motion(slot.state) if self._told else None
             return () if motion is None else slot.propose(*motion)
-        model = slot.learner.opened(slot.model, total, len(updates))
+        model = apply_total(slot.plan, slot.model, total, len(updates), slot.state.bound_step)
         base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
         candidate = model_candidate(model, base, scheme, updates, total, slot.state.genesis.norm)
         candidate = replace(candidate, collection=self._collection.value)

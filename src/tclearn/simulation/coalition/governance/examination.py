@@ -45,7 +45,7 @@ class Examination:
 
     def __init__(self, mine: Incarnation, section: RecallSection, models: Models) -> None:
         self._replica, self._section = mine.replica, section
-        self._plan, self._local_set = mine.learner.plan, mine.learner.local_set
+        self._plan, self._local_set = mine.data.plan, mine.data.local_set
         *self._ancestors, self._tested = models
         self._recent = self._ancestors[-max(section.depth, section.every) :]
         self._weights: dict[int, Weights] = {}

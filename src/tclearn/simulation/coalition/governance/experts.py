@@ -46,9 +46,9 @@ class Experts:
 
     def _rating(self) -> int:
         """The score on the experts' own patients, or on L while they have none."""
-        mine, plan, cases = self._mine, self._mine.learner.plan, self._own_patients()
+        mine, plan, cases = self._mine, self._mine.data.plan, self._own_patients()
         if cases is None or not len(cases):
-            return mine.learner.local_score(mine.replica.model)
+            return mine.validator.local_score(mine.replica.model)
         weights = from_bytes(plan.model, mine.replica.model)
         return evaluate(plan.model, weights, cases, plan.thresholds.score)
 

@@ -251,7 +251,7 @@ class NoticePool:
             case planned.Join():
                 keys = Member(node, signer.key, self._mine.cosigner.key)
                 notice = membership(Action.JOIN, node, reason, keys, _trust_after(asked, state))
-                return replace(notice, remaining=self._mine.learner.train_count)
+                return replace(notice, remaining=self._mine.data.train_count)
             case planned.Rotate():
                 keys = Member(node, signer.next_key, self._mine.cosigner.key)
                 return membership(Action.ROTATE, node, reason, keys)
@@ -265,7 +265,7 @@ class NoticePool:
                 found = node in state.quarantined
                 return membership(Action.RETURN, node, reason) if found else None
             case planned.Withdraw(fraction_ppm=fraction):
-                count, subject = self._mine.learner.without(fraction)
+                count, subject = self._mine.data.preview_withdrawal(fraction)
                 if count == 0:
                     return None  # who has nothing to learn from leaves
                 notice = MembershipNotice(Action.WITHDRAW, node, subject, reason)

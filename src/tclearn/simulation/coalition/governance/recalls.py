@@ -72,7 +72,7 @@ class RecallDesk:
         if not due or count == self._examined_round or not mine.decides:
             return ()
         self._examined_round, self._found = count, None
-        if mine.learner.attacks(slot) or len(state.models) == 1:
+        if mine.trainer.attacks(slot) or len(state.models) == 1:
             return ()
         examination = Examination(mine, self._section, state.models)
         self._found = next(filter(self._is_new, self._findings(examination, state)), None)
@@ -92,7 +92,7 @@ class RecallDesk:
         reported = [target for since, target in self._reports if since <= state.round_count + 1]
         if "backdoor" not in self._section.watch:
             return reported
-        return reported + implausible_triggers(self._mine.learner.plan.global_set)
+        return reported + implausible_triggers(self._mine.data.plan.global_set)
 
     def _is_new(self, harm: Harm | None) -> bool:
         return harm is not None and (harm.evidence.ground, harm.good.height) not in self._refused
@@ -147,7 +147,7 @@ class RecallDesk:
         match evidence.ground:
             case RecallGround.BACKDOOR:
                 trigger = evidence.trigger
-                if trigger is None or not fits(self._mine.learner.plan, trigger):
+                if trigger is None or not fits(self._mine.data.plan, trigger):
                     return None
                 if not _is_same(examination.backdoor(target_of(trigger)), notice):
                     return None

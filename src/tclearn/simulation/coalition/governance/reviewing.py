@@ -7,9 +7,14 @@ the reviewers, and applies the result.
 
 from collections.abc import Sequence, Set
 from dataclasses import asdict, replace
+from typing import Final
+
+import numpy as np
 
 from tclearn.config.faults import hospital_of
+from tclearn.config.rng import stream
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.data.quality import image_quality
 from tclearn.fl.data.review_sums import BlockSums, defects, image_sums, is_well_formed, table_sums
 from tclearn.ledger.format.notice import MILLION, QualityNotice
 from tclearn.ledger.format.seal import NodeSeal
@@ -19,6 +24,9 @@ from ...engine.payload import Effect, Effects, Post
 from ..state.incarnation import Incarnation
 from ..wire.handlers import Handler, handles
 from ..wire.messages import AHEAD, Motion, NoticeMessage, ReviewRequest, ReviewSums
+
+REVIEWED_MAX: Final = 40
+"""The limit on the images of a block that a reviewer examines."""
 
 
 class Reviewing:
@@ -48,13 +56,13 @@ class Reviewing:
         if self._node not in due:
             return ()
         self._turn = state.height + AHEAD + due.index(self._node)  # one block in a slot
-        samples, data = mine.learner.under_review(state.height + 1)
+        samples, data = mine.data.under_review(state.height + 1)
         are_images = mine.shared.coalition.cohort.image_shape
         if are_images and section.images == "records":
             drawn = mine.config.instances_of(*reviews.reviewers_of(self._node, nodes))
             images = samples.features.astype("<f4").tobytes()
             return (Post(drawn, ReviewRequest(self._turn, self._node, images, data)),)
-        global_set = mine.learner.plan.global_set
+        global_set = mine.data.plan.global_set
         sums = image_sums(samples) if are_images else table_sums(samples, global_set)
         self._sums[self._node] = sums
         others = mine.config.instances_of(*(each for each in nodes if each != self._node))
@@ -64,8 +72,18 @@ class Reviewing:
     def _review_images(self, sender: str, request: ReviewRequest) -> Effects:
         if hospital_of(sender) != request.owner or not self._is_drawn(request.owner):
             return ()
-        score = self._mine.learner.quality(request.images, request.owner, request.turn)
-        return self._publish(request, score)
+        return self._publish(request, self._score_images(request))
+
+    def _score_images(self, request: ReviewRequest) -> int:
+        """Return the quality of a random sample of the images, in ppm; 0 without any."""
+        plan, images = self._mine.data.plan, request.images
+        width = plan.model.input_count
+        if not images or len(images) % (4 * width):
+            return 0
+        rows = np.frombuffer(images, "<f4").reshape(-1, width)
+        rng = stream(plan.seed, self._mine.config.instance, "review", request.owner, request.turn)
+        chosen = rng.permutation(len(rows))[:REVIEWED_MAX]
+        return int(image_quality(rows[chosen].astype(np.float32)) * MILLION)
 
     @handles(ReviewSums)
     def _receive_sums(self, sender: str, request: ReviewSums) -> Effects:
@@ -73,7 +91,7 @@ class Reviewing:
         owner, members = request.owner, self._mine.replica.state.members.nodes
         if hospital_of(sender) != owner or owner not in members:
             return ()
-        if not is_well_formed(request.sums, self._mine.learner.model.input_count):
+        if not is_well_formed(request.sums, self._mine.data.plan.model.input_count):
             return self._publish(request, 0) if self._is_drawn(owner) else ()
         self._sums[owner], self._waiting[owner] = request.sums, request
         waits = self._awaits_all and members.keys() - self._sums.keys() - {self._node}
@@ -86,7 +104,7 @@ class Reviewing:
         for owner in filter(self._may_be_drawn, sorted(waiting)):
             members = self._mine.replica.state.members.nodes.keys() - {owner}
             others = [sums for node, sums in self._sums.items() if node in members]
-            found = defects(waiting[owner].sums, others, self._mine.learner.plan.global_set)
+            found = defects(waiting[owner].sums, others, self._mine.data.plan.global_set)
             parts = {name: int(share * MILLION) for name, share in asdict(found).items()}
             self._mine.note("review", owner=owner, **parts)
             effects += self._publish(waiting[owner], int(found.score * MILLION))

@@ -34,5 +34,5 @@ class RollbackCheck:
             file_of = self._mine.replica.file_of
             files = file_of(before.model), file_of(after.model)
             best = before.best_score if before.height else None
-            self._is_loss[name] = self._mine.learner.is_loss(*files, best)
+            self._is_loss[name] = self._mine.validator.is_loss(*files, best)
         return self._is_loss[name]

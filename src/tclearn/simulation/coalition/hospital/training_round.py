@@ -32,7 +32,7 @@ def aggregation_of(slot: Slot) -> Aggregation:
     """The aggregation that the coalition uses."""
     if slot.state.genesis.masks:
         return MaskedAggregation(slot)
-    norm = slot.learner.norm
+    norm = slot.rules.norm
     return EncryptedAggregation(slot) if norm and norm.encrypted else ClearAggregation(slot)
 
 
@@ -65,7 +65,7 @@ class Contributing:
         if (
             ahead is not None
             and (ahead.slot, ahead.base) == (slot.number, base)
-            and ahead.update.sample_count <= slot.learner.train_count  # no consent was withdrawn
+            and ahead.update.sample_count <= slot.mine.data.train_count  # no consent withdrawn
         ):
             return self._contribute(ahead) if ahead.done else ()
         return self._train(slot.number, base, slot.model)
@@ -116,9 +116,9 @@ class Contributing:
     def _contribute(self, training: Training) -> Effects:
         self._memory.training = None
         slot = self._slot
-        if not slot.learner.charge(slot.mine.budget, slot.number, training.update):
+        if not slot.mine.trainer.charge(slot.mine.budget, slot.number, training.update):
             return self._abstain("privacy budget spent")
-        if not slot.learner.can_prove(slot.number):  # booked too: abstaining reveals something
+        if not slot.prover.can_prove(training.update):  # booked too: abstaining reveals something
             return self._abstain("the update goes against the gradient on G")
         self._own, cost = self.aggregation.contribute(training.update)
         return (Compute(cost, _PROVEN, self._slot.number),) if cost else self._submit(self._own)
@@ -126,7 +126,6 @@ class Contributing:
     def _abstain(self, reason: str) -> Effects:
         """Send no update; a leader still collects those of the others."""
         slot = self._slot
-        slot.learner.discard(slot.number)
         slot.mine.note("abstain", slot=slot.number, reason=reason)
         return self._wait() if slot.leads and self._averages else ()
 

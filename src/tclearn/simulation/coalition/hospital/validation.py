@@ -20,7 +20,7 @@ from tclearn.ledger.state import ChainState
 
 from ..aggregation.epochs import holds
 from ..governance.notices import NoticePool, about
-from ..learning.candidates import claim_of
+from ..learning.candidates import admit_updates, claim_of
 from ..learning.triggers import guarded
 from ..state.evidence_pool import EvidencePool
 from ..state.slot import Slot
@@ -52,7 +52,7 @@ def judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Validated
         case ModelCandidate():
             return _judge_model(slot, name, candidate, draft)
         case CollectionCandidate():
-            if candidate.direction != direction_digest(slot.learner.direction):
+            if candidate.direction != direction_digest(slot.rules.direction):
                 return 1, Validated(number, name, accept=False, reason=DIRECTION_REASON, scores=())
             keys = mine.masks
             sound = keys is None or holds_packets(candidate, draft.pledges, keys, number)
@@ -77,16 +77,17 @@ def _judge_model(
     slot: Slot, name: Digest, candidate: ModelCandidate, draft: Draft
 ) -> tuple[int, Validated]:
     """Check that a model is the aggregate of its updates, then validate it on G and L."""
-    if not slot.learner.is_sum(slot.model, draft.file, draft.total, len(candidate.updates)):
+    count, bound_step = len(candidate.updates), slot.state.bound_step
+    if slot.plan.proven_sum(slot.model, draft.total, count, bound_step) not in (None, draft.file):
         return 1, Validated(slot.number, name, accept=False, reason=SUM_REASON, scores=())
     refused = _refused(slot, candidate, draft)
     if refused is None:
         return 1, Validated(slot.number, name, accept=False, reason=COMBINED_REASON, scores=())
-    result = slot.learner.validate(draft.file, claim_of(candidate))
-    result = guarded(result, slot.learner.plan, draft.file, slot.state.triggers)
+    result = slot.mine.validator.validate(draft.file, claim_of(candidate))
+    result = guarded(result, slot.plan, draft.file, slot.state.triggers)
     scores = tuple(sorted({**result.scores, **refused}.items()))
     answer = Validated(slot.number, name, result.accept, result.reason.value, scores)
-    return slot.costs.validate_us(slot.learner.validate_count), answer
+    return slot.costs.validate_us(slot.mine.data.validate_count), answer
 
 
 def _is_pending(evidence: EvidencePool, state: ChainState) -> bool:
@@ -103,20 +104,19 @@ def _refused(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Mapping[str
     The result has a score for each author whose update this hospital refuses too. It is None if the
     candidate is not the aggregate.
     """
-    learner = slot.learner
-    if not learner.combines:
+    if slot.plan.combination is None:
         return {}
     updates = [
         Update(
             each.entry.author,
-            delta_from_bytes(learner.model, each.delta),
+            delta_from_bytes(slot.plan.model, each.delta),
             each.entry.sample_count,
         )
         for each in draft.submitted
     ]
     if not updates:
         return None
-    made, fates = learner.admitted(slot.model, updates)
+    made, fates = admit_updates(slot.plan, slot.model, updates)
     entries = [each.entry for each in draft.submitted]
     admitted = [
         entry for entry, fate in zip(entries, fates, strict=True) if fate is UpdateStatus.ADMITTED

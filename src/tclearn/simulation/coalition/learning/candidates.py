@@ -1,10 +1,54 @@
-"""Converts candidates between the types of `fl` and those of the ledger."""
+"""Makes candidate models from updates, and converts them to the types of the ledger."""
 
+from collections.abc import Sequence
+
+from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.fl.candidate import Candidate, ModelClaim
+from tclearn.fl.admission import UpdateStatus
+from tclearn.fl.aggregation.mean import fedavg
+from tclearn.fl.candidate import Candidate, ModelClaim, claim_for
+from tclearn.fl.model import from_bytes, to_bytes
+from tclearn.fl.update import Update, apply
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.norm import NormRule, short_count_in
+
+from .plan import TrainingPlan
+
+
+def make_candidate(plan: TrainingPlan, file: bytes) -> Candidate:
+    """Return a model with the score that it has on G."""
+    return Candidate(file, claim_for(file, plan.on_g(file).global_ppm))
+
+
+def average_updates(plan: TrainingPlan, base_file: bytes, updates: Sequence[Update]) -> Candidate:
+    """Return the base plus the mean of unproven updates, weighted by rows."""
+    base = from_bytes(plan.model, base_file)
+    return make_candidate(plan, to_bytes(apply(plan.model, base, fedavg(updates))))
+
+
+def apply_total(
+    plan: TrainingPlan, base_file: bytes, total: bytes, count: int, bound_step: int
+) -> Candidate:
+    """Return the base plus the mean of `count` proven updates, from the file of their sum."""
+    file = plan.proven_sum(base_file, total, count, bound_step)
+    if file is None:
+        raise SimulationError("expected hidden updates to be proven")
+    return make_candidate(plan, file)
+
+
+def admit_updates(
+    plan: TrainingPlan, base_file: bytes, updates: Sequence[Update]
+) -> tuple[Candidate | None, tuple[UpdateStatus, ...]]:
+    """Return the aggregate of a round's admitted updates, if any, and the status of each."""
+    file, statuses = plan.step(base_file, updates)
+    return (make_candidate(plan, file) if file else None), statuses
+
+
+def negate_weights(plan: TrainingPlan, candidate: Candidate) -> Candidate:
+    """Return the proposal of a malicious leader: the candidate with every weight negated."""
+    weights = from_bytes(plan.model, candidate.file)
+    return make_candidate(plan, to_bytes({name: -each for name, each in weights.items()}))
 
 
 def model_file(candidate: Candidate) -> ModelFile:

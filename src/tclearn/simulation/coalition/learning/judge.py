@@ -54,7 +54,7 @@ class Judge:
     def bar_after(
         self, bar: AcceptanceThreshold, file: bytes, best_score: int | None
     ) -> AcceptanceThreshold:
-        """The threshold for a current model; `best_score` is as in `Learner.set_threshold`."""
+        """The threshold for a current model, given the best score on G so far, if any."""
         if best_score is None:
             return replace(FIRST_BAR, changes=bar.changes)
         plan, found, local = self.plan, self.plan.on_g(file), self._on_l.get(file)

@@ -1,10 +1,11 @@
 """The training plan: the model, training, validation and aggregation that all hospitals use."""
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass, field
 
 import torch
 
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
@@ -25,12 +26,27 @@ from tclearn.fl.validate import (
     measure,
 )
 from tclearn.ledger.format.update_rules import DIRECTION_NORM_MAX
+from tclearn.ledger.poisoner_search import SearchStage
 
 from .norms import Norm
 from .plugins import Check as OwnCheck
 
 _MODELS_KEPT = 2
 """The current model and a candidate."""
+
+
+@dataclass(frozen=True, slots=True)
+class RoundRules:
+    """What the ledger demands of the updates of one round; by default nothing."""
+
+    norm: Norm | None = None
+    """The quantisation and the norm rule at this round's bound; None without proofs."""
+    stage: SearchStage = SearchStage.IDLE
+    """The stage of the search for a poisoner."""
+    direction: bytes | None = None
+    """The direction that updates must not oppose, if the search requires one."""
+    rekeyed: Container[NodeId] = frozenset()
+    """The hospitals whose first key is no longer valid."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +87,17 @@ class TrainingPlan:
         default_factory=dict, init=False, repr=False, compare=False
     )
     """The last result of `proven_sum`, by its arguments: every hospital checks the same sum."""
+
+    def round_rules(
+        self,
+        base_file: bytes,
+        stage: SearchStage,
+        bound_step: int,
+        rekeyed: Container[NodeId] = frozenset(),
+    ) -> RoundRules:
+        """The rules for updates of a model; `bound_step` is the step of an adaptive bound."""
+        direction = self.direction(base_file) if stage is SearchStage.DIRECTION else None
+        return RoundRules(self.norm and self.norm.at(bound_step), stage, direction, rekeyed)
 
     def step(
         self, base_file: bytes, updates: Sequence[Update]

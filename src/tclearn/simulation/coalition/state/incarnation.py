@@ -35,8 +35,8 @@ from tclearn.ledger.storage.sign_state import SignState
 from ...engine.instances import InstanceConfig
 from ...engine.payload import Cost, Passed, Work
 from ...engine.trace import Word
-from ..bootstrap import learner_of
-from ..learning.learner import Learner
+from ..bootstrap import make_trainer
+from ..learning.validator import Validator
 from ..wire.messages import Draft, StatementMessage
 from ..wire.signer import Signer
 from .cosigner import Cosigner
@@ -72,15 +72,18 @@ class Incarnation:
         """The privacy budget that it has spent, if updates are noised."""
         self.own_updates: OwnUpdates | None = None
         """The updates that it has signed, if it watches for a leaked key."""
+        self.trainer = make_trainer(shared.scenario, coalition, config.instance, shared.batch)
+        self.data = self.trainer.data
+        self.validator = Validator(self.data)
         with ExitStack() as files:
             self._open_files(files)
-            self.learner = self._restored_learner()
+            self._restore_threshold()
             self.apply_consent()
             self._follow_epoch()
             self._files = files.pop_all()
 
     def _open_files(self, files: ExitStack) -> None:
-        """Open the ledger and the guards; `runtime.barrier` explains why they are not synced."""
+        """Open the ledger and the guards; `coalition.barriers` explains why they are not synced."""
         node, coalition, directory = self.node, self.shared.coalition, self.shared.directory
         store = directory.store(self.config.instance)
         blobs = RecentBlobs(directory.models, self.shared.recent_files)
@@ -108,15 +111,13 @@ class Incarnation:
             self.kept_keys = KeptKeys(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
             files.callback(self.kept_keys.close)
 
-    def _restored_learner(self) -> Learner:
-        """A learner with the acceptance thresholds that follow from the ledger."""
-        shared, replica, coalition = self.shared, self.replica, self.shared.coalition
-        learner = learner_of(shared.scenario, coalition, self.config.instance, shared.batch)
-        learner.set_threshold(replica.model, replica.best_score)
-        if coalition.plan.thresholds.history:
+    def _restore_threshold(self) -> None:
+        """Set the acceptance threshold that follows from the ledger."""
+        replica, file_of = self.replica, self.replica.file_of
+        self.validator.set_threshold(replica.model, replica.best_score)
+        if self.data.plan.thresholds.history:
             pairs = reversed(replica.tried)
-            learner.remember((replica.file_of(base), replica.file_of(file)) for base, file in pairs)
-        return learner
+            self.validator.restore_history((file_of(base), file_of(file)) for base, file in pairs)
 
     def note(self, event: str, **words: Word) -> None:
         """Write a line of the trace."""
@@ -155,11 +156,11 @@ class Incarnation:
         before, tried = self.replica.state, len(self.replica.tried)
         self.replica.append(block, files)
         for _, candidate in self.replica.tried[tried:]:
-            self.learner.tried(self.replica.file_of(candidate))
+            self.validator.record_candidate(self.replica.file_of(candidate))
         if before.holdings is not None:
             self._keep_record_list(block, before)
         elif self.replica.state.models is not before.models:
-            self.learner.set_threshold(self.replica.model, self.replica.best_score)
+            self.validator.set_threshold(self.replica.model, self.replica.best_score)
         self.apply_consent()
         self._follow_epoch()
         self.signer.forget_before(block.core.height, ended=self.replica.state.ended)
@@ -188,12 +189,12 @@ class Incarnation:
             if (secrets := data.renew_salts(self.node, self.replica.state)) is not None:
                 content = encode_salt_secrets(secrets)
                 self.shared.directory.keep_private(self.node, SALTS_FILE, content, durable=True)
-            self.learner.follow_data(data, self.replica.state, self.replica.file_of)
+            self.data.load_round(data, self.replica.state)
+            self.validator.recalibrate(data, self.replica.state, self.replica.file_of)
             return
-        learner, consented = self.learner, self.replica.state.consented
-        left = consented.get(learner.node, learner.train_count)
-        if left < learner.train_count:
-            learner.keep(left)
+        left = self.replica.state.consented.get(self.node, self.data.train_count)
+        if left < self.data.train_count:
+            self.data.restrict(left)
 
     def close(self) -> None:
         """Release the files."""

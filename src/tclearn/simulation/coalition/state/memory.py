@@ -4,9 +4,10 @@ from dataclasses import dataclass, field
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.update import Update
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution
 from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
+
+from ..learning.trainer import TrainedUpdate
 
 
 @dataclass(slots=True)
@@ -19,7 +20,7 @@ class Training:
     """The open slot, or the next one with `training.pipeline`."""
     base: Digest
     """Tensor digest of the model that it starts from."""
-    update: Update
+    update: TrainedUpdate
     """The result."""
     done: bool = False
     """Whether its time has passed."""

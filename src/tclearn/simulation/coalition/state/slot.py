@@ -18,6 +18,7 @@ from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.seal_verification import authority, violation_in
 
 from ...engine.payload import Effects
+from ..learning.prover import Prover
 from ..wire.block_builder import (
     absent_core,
     accepted_core,
@@ -52,9 +53,12 @@ class Slot:
         self.mine = mine
         """Files, keys and memory, which outlive the slot."""
         self.config = mine.config
-        self.learner = mine.learner
-        self.learner.follow(state.search.stage, state.bound_step, self.model)
-        self.learner.rekeyed = self.node in state.rekeyed
+        self.plan = mine.data.plan
+        """The plan, with the G of this round."""
+        self.rules = self.plan.round_rules(
+            self.model, state.search.stage, state.bound_step, state.rekeyed
+        )
+        self.prover = Prover(mine.data, self.rules)
         self.signer = mine.signer
         self.scenario = shared.scenario
         self.costs = shared.coalition.costs

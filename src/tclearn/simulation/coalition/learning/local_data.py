@@ -1,0 +1,123 @@
+"""The records that one hospital may use in a round, as arrivals and withdrawals change them."""
+
+from dataclasses import replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.config.faults import hospital_of
+from tclearn.config.rng import stream
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.data import Samples, Share, samples_digest
+from tclearn.fl.dp import patients_of
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.data_blocks import rounded_count
+from tclearn.ledger.format.notice import MILLION
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.budget import Patients
+
+from .batch_training import BatchTraining
+from .committed_data import CommittedData
+from .plan import TrainingPlan
+
+
+class LocalData:
+    """One instance's training set, L and G, which its trainer, prover and validator share."""
+
+    def __init__(
+        self,
+        instance: str,
+        share: Share,
+        plan: TrainingPlan,
+        batch: BatchTraining,
+        *,
+        respects_consent: bool,
+    ) -> None:
+        """Without `respects_consent`, the hospital keeps training on patients who withdrew."""
+        self.instance = instance
+        self.node = NodeId(hospital_of(instance))
+        self.plan = plan
+        """The plan, with the G of this round."""
+        self._share = share
+        self._initial = share.train
+        self._batch = batch
+        self._respects_consent = respects_consent
+        self._committed: tuple[CommittedData, ChainState] | None = None
+
+    @property
+    def local_set(self) -> Samples:
+        """The L of this round."""
+        return self._share.local
+
+    @property
+    def is_committed(self) -> bool:
+        """Whether the records are kept in blocks, so that the sets can differ between rounds."""
+        return self._committed is not None
+
+    @property
+    def train_count(self) -> int:
+        """Samples it trains on, as others see it in the weight and the timing of its update."""
+        if self._committed is None:
+            return len(self._share.train)
+        data, state = self._committed
+        return rounded_count(len(data.share(self.node, state).train))
+
+    @property
+    def validate_count(self) -> int:
+        """Samples it judges a candidate on: G and L."""
+        count = len(self.plan.global_set) + len(self._share.local)
+        return count if self._committed is None else rounded_count(count)
+
+    def load_round(self, data: CommittedData, state: ChainState) -> None:
+        """Load the training set, L and G of the round after a chain."""
+        share = data.share(self.node, state, consent=self._respects_consent)
+        global_set = data.global_set(state)
+        changed = (share.train, global_set) != (self._share.train, self.plan.global_set)
+        if changed or self._committed is None:
+            self._batch.renew(self.instance, share.train, global_set)
+        self._committed, self._share = (data, state), share
+        self.plan = replace(self.plan, global_set=global_set)
+
+    def restrict(self, count: int) -> None:
+        """Train on only this many records: consent for the others was withdrawn."""
+        self._share = Share(self._remaining(count), self._share.local)
+        self._batch.restrict(self.instance, self._share.train)
+
+    def preview_withdrawal(self, fraction_ppm: int) -> tuple[int, Digest]:
+        """The number and digest of the records that a withdrawal of at least one would leave."""
+        count = len(self._share.train)
+        left = max(0, min(count - 1, count - count * fraction_ppm // MILLION))
+        return left, samples_digest(self._remaining(left))
+
+    def patients(self) -> Patients:
+        """The patients whose privacy budget an update spends."""
+        if self._committed is not None:
+            data, state = self._committed
+            return data.patients(self.node, state)
+        patients = patients_of(self._initial)[self._remaining_rows(self.train_count)]
+        return {0: frozenset(patients.tolist())}
+
+    def add_commitment(self, entry: UpdateEntry) -> UpdateEntry:
+        """Return an entry with the commitment to its records, if data are kept in blocks."""
+        if self._committed is None:
+            return entry
+        data, state = self._committed
+        return replace(entry, data=data.statement(self.node, state))
+
+    def under_review(self, slot: int) -> tuple[Samples, Digest]:
+        """The samples that its reviewers judge in a slot, and the digest that names them."""
+        if self._committed is None:
+            samples = self._batch.samples(self.instance, slot)
+            return samples, samples_digest(samples)
+        data, state = self._committed
+        samples, name = data.under_review(self.node, state)
+        return self._batch.samples(self.instance, slot, samples), name
+
+    def _remaining(self, count: int) -> Samples:
+        return self._initial.take(self._remaining_rows(count))
+
+    def _remaining_rows(self, count: int) -> NDArray[np.int64]:
+        """The rows that remain after withdrawals, whose order is random."""
+        order = stream(self.plan.seed, self.node, "consent").permutation(len(self._initial))
+        return np.sort(order[:count])

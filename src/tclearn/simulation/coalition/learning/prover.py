@@ -1,0 +1,71 @@
+"""Turns one hospital's trained update into a ledger entry, with its proof and its masks."""
+
+from dataclasses import replace
+from functools import partial
+
+from tclearn.config.errors import SimulationError
+from tclearn.crypto.norm_proof import encode_payload
+from tclearn.fl.update import Update, update_digest
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.secure_aggregation.keys import EpochKeys
+from tclearn.ledger.secure_aggregation.masking import MaskedContribution, UpdateContext, hide
+
+from ..wire.joint_key import SumKeys, encrypted
+from .local_data import LocalData
+from .norms import Proven, proof_randomness, proven
+from .plan import RoundRules
+from .trainer import TrainedUpdate
+
+
+class Prover:
+    """Commits to the updates of one instance under the rules of one round.
+
+    The randomness of a proof derives from the seed, so that a replay gives the same file. The
+    operator of a simulation can therefore recompute it.
+    """
+
+    def __init__(self, data: LocalData, rules: RoundRules) -> None:
+        self._data = data
+        self._rules = rules
+
+    def make_entry(self, update: Update) -> UpdateEntry:
+        """Return the ledger's entry for an update without a norm proof."""
+        entry = UpdateEntry(self._data.node, update_digest(update), update.sample_count)
+        return self._data.add_commitment(entry)
+
+    def can_prove(self, update: TrainedUpdate) -> bool:
+        """Whether an update passes the direction rule; a forger claims that it does."""
+        norm = self._rules.norm
+        if norm is None or update.integers is None or update.origin.forged:
+            return True
+        return norm.follows(update.integers, self._rules.direction)
+
+    def prove(
+        self, update: TrainedUpdate, place: UpdateContext, keys: SumKeys | None
+    ) -> Proven | None:
+        """Prove the norm of an update; None without proofs.
+
+        With `keys`, the opening is encrypted; otherwise the leader sees it.
+        """
+        data, norm, integers = self._data, self._rules.norm, update.integers
+        if norm is None or integers is None:
+            return None
+        secrets = proof_randomness(data.plan.seed, (data.instance, place.slot))
+        encode = encode_payload if keys is None else partial(encrypted, norm.rule, keys)
+        proof = proven(norm.rule, integers, data.node, update.sample_count, place, secrets, encode)
+        return replace(proof, entry=data.add_commitment(proof.entry))
+
+    def mask(
+        self, update: TrainedUpdate, place: UpdateContext, keys: EpochKeys, threshold: int
+    ) -> MaskedContribution:
+        """Mask an update, and prove its norm.
+
+        `threshold` hospitals together can rebuild the seeds of an author that falls silent.
+        """
+        data, norm, integers = self._data, self._rules.norm, update.integers
+        if norm is None or integers is None:
+            raise SimulationError("expected hidden updates to be proven")
+        secrets = proof_randomness(data.plan.seed, (data.instance, place.slot))
+        place = replace(place, direction=self._rules.direction)
+        masked = hide(norm.rule, threshold, integers, update.sample_count, place, keys, secrets)
+        return replace(masked, entry=data.add_commitment(masked.entry))
