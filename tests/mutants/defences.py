@@ -507,7 +507,7 @@ _TWICE = (
     Defence(
         "two updates are signed for one slot, and nobody compares them",
         "src/tclearn/simulation/coalition/state/evidence_pool.py",
-        "elif first[0] != said and entry.author != self._node:",
+        "elif first[0] != fields and entry.author != self._node:",
         "elif False:",
         _ROUNDS + "who_signs_two_updates_for_one_slot_is_named[hidden]",
     ),
@@ -677,7 +677,7 @@ _JOINT_KEY = (
     Defence(
         "a false part of a decryption in the name of an honest holder",
         "src/tclearn/simulation/coalition/aggregation/encrypted.py",
-        "self._slot.verifier.check_part(part, request, found.sum.name, state.members)",
+        "self._slot.verifier.check_part(part, request, opening.sum.name, state.members)",
         "pass",
         _ENCRYPTING + "nobody_is_suspected_for_a_part_that_another_made_up",
     ),
@@ -698,7 +698,7 @@ _JOINT_KEY = (
     Defence(
         "a false part of a decryption loses the round",
         "src/tclearn/simulation/coalition/aggregation/encrypted.py",
-        "again = self._ask_others(found)",
+        "again = self._ask_others(opening)",
         "again: Effects = ()",
         _ENCRYPTING + "a_holder_that_gives_false_parts_is_suspected_and_costs_no_round",
     ),

@@ -1,11 +1,11 @@
 """Hospitals that train a model and record it on a ledger: the payload of a full run.
 
-`founding` makes a coalition from a scenario, `run` simulates it, and `outcome` is the result.
-`learning_alone` trains without messages or signatures. Each subpackage imports only later ones:
+`bootstrap` makes a coalition from a scenario, `run` simulates it, and `outcome` is the result.
+`fl_only` trains without messages or signatures. Each subpackage imports only later ones:
 
     monitor      invariants and result rows, observed from outside the hospitals
     hospital     the payload: opens slots, handles messages, validates, appends blocks
-    sums         aggregation of updates in plaintext, masked or encrypted
+    aggregation  sums of updates in plaintext, masked or encrypted
     governance   membership changes, rollbacks, opinions, peer review
     state        `Slot` (one slot), `Incarnation` (until a crash), `Shared` (the whole run)
     learning     training, norm proofs, privacy noise, validation

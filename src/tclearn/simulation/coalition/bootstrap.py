@@ -127,7 +127,7 @@ def found(
     check_code(scenario)
     pin()
     costs = load_profile(scenario.costs)
-    cohort, data = _data(scenario, secrets)
+    cohort, data = _load_data(scenario, secrets)
     plan = training_plan(scenario, cohort)
     poisonings = poisonings_of(scenario.faults, cohort)
     first_set = cohort.global_set if data is None else data.timeline.global_set.at(1, 1)
@@ -137,7 +137,7 @@ def found(
     witness_keys = {node: witness_key(scenario, node) for node in nodes}
     quorum_sets = declared_quorum_sets(scenario.protocol, scenario.founders)
     norm, by = plan.norm, made_by or provenance()
-    genesis = _genesis(
+    genesis = _make_genesis(
         scenario,
         by,
         {node: keys[node] for node in scenario.founders},
@@ -146,7 +146,7 @@ def found(
         cohort,
         first_model,
         norm,
-        _commitments(scenario, cohort) if data is None else data.founding(),
+        _commit_to_data(scenario, cohort) if data is None else data.founding(),
     )
     return Coalition(
         nodes=nodes,
@@ -166,11 +166,11 @@ def found(
         sum_keys=sum_keys_of(scenario, by, nodes, quorum_sets, norm),
         data=data,
         reported=tuple(reported_targets(scenario.recall, cohort)),
-        answers=_answers(scenario),
+        answers=_read_answer_files(scenario),
     )
 
 
-def _data(
+def _load_data(
     scenario: Scenario, secrets: Mapping[NodeId, SaltSecrets] | None
 ) -> tuple[Cohort, CommittedData | None]:
     if not scenario.keeps_blocks:
@@ -183,7 +183,7 @@ def _data(
     return timeline.cohort_at(scenario.rounds), data
 
 
-def _answers(scenario: Scenario) -> Mapping[str, Mapping[int, int]]:
+def _read_answer_files(scenario: Scenario) -> Mapping[str, Mapping[int, int]]:
     files = [
         each.answers for each in scenario.notices if isinstance(each, Opinion) and each.answers
     ]
@@ -194,7 +194,7 @@ def _answers(scenario: Scenario) -> Mapping[str, Mapping[int, int]]:
     return {file: read_answers(Path(file)) for file in files}
 
 
-def _commitments(scenario: Scenario, cohort: Cohort) -> DataCommitments:
+def _commit_to_data(scenario: Scenario, cohort: Cohort) -> DataCommitments:
     """The digests of data that never change."""
     shares = dict(zip(scenario.hospitals, cohort.shares, strict=True))
     hospitals = tuple(
@@ -206,7 +206,7 @@ def _commitments(scenario: Scenario, cohort: Cohort) -> DataCommitments:
     return DataCommitments(samples_digest(cohort.global_set), hospitals)
 
 
-def _epochs(scenario: Scenario) -> EpochRule | None:
+def _epoch_rule(scenario: Scenario) -> EpochRule | None:
     """The lifetime of the members' pairwise keys, if they need any."""
     section = scenario.protection
     if section is None or not scenario.makes_keys:
@@ -214,7 +214,7 @@ def _epochs(scenario: Scenario) -> EpochRule | None:
     return EpochRule(section.rekey_every, scenario.hides_updates)
 
 
-def _genesis(
+def _make_genesis(
     scenario: Scenario,
     made_by: Provenance,
     keys: Mapping[NodeId, PrivateKey],
@@ -244,25 +244,29 @@ def _genesis(
         environment=made_by.environment,
         data=data,
         model=model_file(first_model),
-        epochs=_epochs(scenario),
-        review=_review(scenario, cohort),
+        epochs=_epoch_rule(scenario),
+        review=_review_rule(scenario, cohort),
         unreleased=RELEASE_MARK,
     )
     core = founding_core(genesis)
     return Block(
-        core, Seal(possessions=_prove(keys, run), witness_possessions=_prove(witness_keys, run))
+        core,
+        Seal(
+            possessions=_prove_possessions(keys, run),
+            witness_possessions=_prove_possessions(witness_keys, run),
+        ),
     )
 
 
-def _review(scenario: Scenario, cohort: Cohort) -> ReviewRule | None:
+def _review_rule(scenario: Scenario, cohort: Cohort) -> ReviewRule | None:
     """The rule for data reviews, if the scenario has any."""
     section = scenario.review
     if section is None:
         return None
     _, *sides = cohort.image_shape or (0,)
     if len(set(sides)) > 1:
-        found = f"'{cohort.dataset}' has images of {' x '.join(map(str, sides))}"
-        raise MisfitError(("review",), f"expected a table or square images; {found}")
+        actual = f"'{cohort.dataset}' has images of {' x '.join(map(str, sides))}"
+        raise MisfitError(("review",), f"expected a table or square images; {actual}")
     if sides and scenario.withdraw and section.images == "records":
         reason = "reviewers would see whose images are withdrawn"
         raise MisfitError(("review", "images"), f"expected 'sums' with 'withdraw': {reason}")
@@ -270,7 +274,7 @@ def _review(scenario: Scenario, cohort: Cohort) -> ReviewRule | None:
     return ReviewRule(section.reviewers, section.every, conflicts)
 
 
-def _prove(keys: Mapping[NodeId, PrivateKey], run: Digest) -> tuple[NodeSeal, ...]:
+def _prove_possessions(keys: Mapping[NodeId, PrivateKey], run: Digest) -> tuple[NodeSeal, ...]:
     return tuple(
         NodeSeal(node, prove_possession(key, run, node)) for node, key in sorted(keys.items())
     )

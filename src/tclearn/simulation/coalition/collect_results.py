@@ -44,12 +44,12 @@ def conclude(
     """Assemble the outcome of a run; `awaited` are the instances whose end ends it."""
     recorder = monitor.recorder
     rounds = tuple(row for _, row in sorted(recorder.rounds.items()))
-    reason = _reason(end.ending, scenario, rounds)
+    reason = _explain_stop(end.ending, scenario, rounds)
     traffic = meter.traffic()
     by_sender: dict[str, Traffic] = defaultdict(Traffic)
     for (sender, _), each in traffic.items():
         by_sender[sender] += each
-    rows = tuple(_row(host, member, by_sender[host.instance]) for host, member in hosts)
+    rows = tuple(_instance_row(host, member, by_sender[host.instance]) for host, member in hosts)
     first = coalition.first_model
     first_score, first_loss = first.claim.global_score_ppm, coalition.plan.global_loss(first.file)
     replica = next(member.replica for host, member in hosts if host.instance in awaited)
@@ -64,7 +64,7 @@ def conclude(
     return Outcome(
         scenario.name,
         scenario.seed,
-        {**_findings(monitor, end, reason), **budget_findings(loss)},
+        {**_collect_findings(monitor, end, reason), **budget_findings(loss)},
         {invariant: Status(scenario.expected(invariant)) for invariant in Invariant},
         rounds,
         tuple(recorder.verdicts),
@@ -105,7 +105,7 @@ def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) ->
     return sent
 
 
-def _findings(monitor: RunMonitor, end: End, reason: str) -> Mapping[Invariant, Finding]:
+def _collect_findings(monitor: RunMonitor, end: End, reason: str) -> Mapping[Invariant, Finding]:
     """The status of all invariants, including secrecy if updates were hidden."""
     why = f"{reason};" if reason else "when the run stopped,"
     running = end.ending is not Ending.FINISHED
@@ -113,7 +113,7 @@ def _findings(monitor: RunMonitor, end: End, reason: str) -> Mapping[Invariant, 
     return findings if monitor.secrecy is None else {**findings, **monitor.secrecy.findings()}
 
 
-def _reason(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> str:
+def _explain_stop(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> str:
     """The reason why a run stopped early without a signal; empty if it did not."""
     since = f"slot {rounds[-1].height}" if rounds else "the beginning"
     match ending:
@@ -126,7 +126,7 @@ def _reason(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> s
             return ""
 
 
-def _row(host: Host, member: Hospital, sent: Traffic) -> InstanceRow:
+def _instance_row(host: Host, member: Hospital, sent: Traffic) -> InstanceRow:
     state = member.replica.state
     return InstanceRow(
         host.instance,

@@ -102,8 +102,8 @@ def load_profile(name_or_path: str) -> CostProfile:
     own = name_or_path.endswith(".yaml")
     path = Path(name_or_path) if own else PROFILES / f"{name_or_path}.yaml"
     if not own and not path.is_file():
-        known = ", ".join(sorted(each.stem for each in PROFILES.glob("*.yaml")))
-        raise ScenarioError(f"costs: no profile {name_or_path!r}; built-in profiles: {known}")
+        names = ", ".join(sorted(each.stem for each in PROFILES.glob("*.yaml")))
+        raise ScenarioError(f"costs: no profile {name_or_path!r}; built-in profiles: {names}")
     try:
         content = read_yaml(read_file(path, str(path)), lambda line: f"{path}:{line}", {})
     except ScenarioError as error:

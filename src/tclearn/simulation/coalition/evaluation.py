@@ -60,8 +60,8 @@ def on_test(
             for label in np.unique(labels).tolist()
         },
         trigger_success(coalition, weights),
-        _certified(coalition, weights, updates),
-        _remembered(scenario, coalition),
+        _certify(coalition, weights, updates),
+        _train_baselines_cached(scenario, coalition),
     )
 
 
@@ -74,7 +74,7 @@ def score_on_test(coalition: Coalition, weights: Weights) -> int:
 def trigger_success(coalition: Coalition, weights: Weights) -> int | None:
     """The success of the attackers' best trigger on T, in millionths; None without a backdoor."""
     spec, test_set = coalition.plan.model, coalition.cohort.test_set
-    triggered = (_as_called(test_set, target) for target in _triggers(coalition))
+    triggered = (_relabel_triggered(test_set, target) for target in _triggers(coalition))
     return max((evaluate(spec, weights, each, "accuracy") for each in triggered), default=None)
 
 
@@ -83,7 +83,7 @@ def reported_score(score: Score) -> Score:
     return score if score in ("balanced-accuracy", "return") else "accuracy"
 
 
-def _certified(coalition: Coalition, weights: Weights, updates: int) -> Mapping[int, int]:
+def _certify(coalition: Coalition, weights: Weights, updates: int) -> Mapping[int, int]:
     plan, norm = coalition.plan, coalition.plan.norm
     if norm is None or not plan.model.is_linear or not updates:
         return {}
@@ -101,10 +101,10 @@ def _triggers(coalition: Coalition) -> Iterator[Target]:
                 yield each.attack.target
 
 
-def _as_called(samples: Samples, target: Target) -> Samples:
+def _relabel_triggered(samples: Samples, target: Target) -> Samples:
     """The samples that a backdoor targets, with the attacker's class."""
-    found = marked(samples, target)
-    return Samples(found.features, np.full(len(found), target.label, dtype=np.int64))
+    triggered = marked(samples, target)
+    return Samples(triggered.features, np.full(len(triggered), target.label, dtype=np.int64))
 
 
 def without_coalition(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
@@ -121,7 +121,7 @@ _KNOWN: Final[dict[str, Mapping[str, int]]] = {}
 _KNOWN_MAX: Final = 1000
 
 
-def _remembered(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
+def _train_baselines_cached(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
     """The same, cached for the replications of a study that share these inputs."""
     parts = scenario.data, scenario.model, scenario.training
     key = " ".join(each.model_dump_json() for each in parts)

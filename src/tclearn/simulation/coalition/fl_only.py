@@ -127,9 +127,9 @@ class _Run:
             for node, trainer in self._trainers.items():
                 trainer.data.load_round(data, self.state)
                 self._validators[node].recalibrate(data, self.state, self._files.__getitem__)
-        self._decide(*self._candidate())
+        self._decide(*self._propose())
 
-    def _candidate(self) -> tuple[Body | None, Mapping[NodeId, Validated]]:
+    def _propose(self) -> tuple[Body | None, Mapping[NodeId, Validated]]:
         """The leader's candidate, if any, and each hospital's verdict on it."""
         state, leader = self.state, self.state.leader
         slot = state.height + 1
@@ -144,9 +144,11 @@ class _Run:
             end = end_of(state)
             judged = judge_end(slot, candidate_digest(end), end, state)
             return end, dict.fromkeys(self._validators, judged)
-        return self._round(slot, leader)
+        return self._play_round(slot, leader)
 
-    def _round(self, slot: int, leader: NodeId) -> tuple[Body | None, Mapping[NodeId, Validated]]:
+    def _play_round(
+        self, slot: int, leader: NodeId
+    ) -> tuple[Body | None, Mapping[NodeId, Validated]]:
         """Train, combine and judge."""
         state, scheme = self.state, self._scenario.training.scheme
         authors = sorted(self._trainers.keys() - state.excluded)
@@ -163,21 +165,21 @@ class _Run:
             self.recorder.updates.submitted(author, slot, entry, update.origin)
             updates.append(update)
             entries.append(entry)
-        made, fates = self._combined(leader, updates) if updates else (None, ())
-        if made is None:
+        candidate, statuses = self._aggregate(leader, updates) if updates else (None, ())
+        if candidate is None:
             late = Validated(slot, NO_CANDIDATE, accept=False, reason=REASON_DEADLINE, scores=())
             return None, dict.fromkeys(self._validators, late)
         chosen = tuple(
             entry
-            for entry, fate in zip(entries, fates, strict=True)
-            if fate is UpdateStatus.ADMITTED
+            for entry, status in zip(entries, statuses, strict=True)
+            if status is UpdateStatus.ADMITTED
         )
         refused = tuple(_refusals(entries, chosen))
-        body = model_candidate(made, state.model.tensors, scheme, chosen)
-        self._proposed = made.file
-        return body, dict(self._judged(slot, candidate_digest(body), made, refused))
+        body = model_candidate(candidate, state.model.tensors, scheme, chosen)
+        self._proposed = candidate.file
+        return body, dict(self._judge(slot, candidate_digest(body), candidate, refused))
 
-    def _combined(
+    def _aggregate(
         self, leader: NodeId, updates: Sequence[Update]
     ) -> tuple[Candidate | None, Sequence[UpdateStatus]]:
         plan = self._trainers[leader].data.plan
@@ -185,15 +187,15 @@ class _Run:
             return admit_updates(plan, self.model, updates)
         return average_updates(plan, self.model, updates), [UpdateStatus.ADMITTED] * len(updates)
 
-    def _judged(
-        self, slot: int, name: Digest, made: Candidate, refused: tuple[tuple[str, int], ...]
+    def _judge(
+        self, slot: int, name: Digest, candidate: Candidate, refused: tuple[tuple[str, int], ...]
     ) -> Iterator[tuple[NodeId, Validated]]:
         """Each hospital's measurement; measurements that are equal for all are made once."""
-        found = self._plan.measure(made.file, made.claim)
+        measured = self._plan.measure(candidate.file, candidate.claim)
         for node, validator in self._validators.items():
-            said = validator.judge(found)
-            scores = tuple(sorted((*said.scores.items(), *refused)))
-            yield node, Validated(slot, name, said.accept, said.reason.value, scores)
+            validation = validator.judge(measured)
+            scores = tuple(sorted((*validation.scores.items(), *refused)))
+            yield node, Validated(slot, name, validation.accept, validation.reason.value, scores)
 
     def _decide(self, body: Body | None, judged: Mapping[NodeId, Validated]) -> None:
         """Count the verdicts, and append the outcome that they justify."""
@@ -202,12 +204,14 @@ class _Run:
             core = absent_core(state, self._scenario.protocol.proposal_timeout_us)
         else:
             core = accepted_core(state, body, state.time_us + 1, leader)
-            judged = {node: self._told(node, said, leader) for node, said in judged.items()}
-            accepting = sum(trust.bits[node] for node, said in judged.items() if said.accept)
+            judged = {
+                node: self._report_verdict(node, answer, leader) for node, answer in judged.items()
+            }
+            accepting = sum(trust.bits[node] for node, answer in judged.items() if answer.accept)
             core = core if trust.convinces(leader, accepting) else rejected_core(core)
         verdicts = []
-        for node, said in sorted(judged.items()):
-            parts = said.candidate, said.accept, said.reason, said.scores
+        for node, answer in sorted(judged.items()):
+            parts = answer.candidate, answer.accept, answer.reason, answer.scores
             verdict = Verdict(core.slot, *parts)
             self.checker.said(node, verdict)
             self.recorder.said(node, verdict, core.time_us)
@@ -215,9 +219,9 @@ class _Run:
         votes = tuple(VoteSeal(node, UNSIGNED) for node in sorted(self._validators))
         self._append(Block(core, Seal(verdicts=tuple(verdicts), votes=votes)))
 
-    def _told(self, node: NodeId, said: Validated, leader: NodeId) -> Validated:
+    def _report_verdict(self, node: NodeId, answer: Validated, leader: NodeId) -> Validated:
         """The verdict that a hospital reports, which is false if it lies."""
-        return self._liars[node].judge(said, leader) if node in self._liars else said
+        return self._liars[node].judge(answer, leader) if node in self._liars else answer
 
     def _append(self, block: Block) -> None:
         value = core_hash(block.core)

@@ -79,8 +79,8 @@ def later_keys_of(scenario: Scenario) -> Mapping[NodeId, tuple[PrivateKey, ...]]
 
 def voting_key(scenario: Scenario, node: NodeId, number: int = 0) -> PrivateKey:
     """A hospital's first voting key, or a later one by its number."""
-    said: list[Value] = [scenario.seed, node]
-    seed = digest("tclearn/voting-key/v1", [*said, number] if number else said)
+    fields: list[Value] = [scenario.seed, node]
+    seed = digest("tclearn/voting-key/v1", [*fields, number] if number else fields)
     return private_key(Algorithm(scenario.signature), seed)
 
 

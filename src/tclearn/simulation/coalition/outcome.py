@@ -64,7 +64,6 @@ class VerdictRow:
     """One verdict of one hospital."""
 
     slot: int
-    """The round."""
     instance: str
     """The validating instance."""
     accept: bool
@@ -82,7 +81,6 @@ class InstanceRow:
     """One instance at the end of a run."""
 
     instance: str
-    """Its name."""
     height: int
     """Height of its replica."""
     chain_head: Digest
@@ -94,7 +92,6 @@ class InstanceRow:
     busy_us: int
     """Simulated time it spent computing."""
     sent: Traffic
-    """Its traffic."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +99,6 @@ class StageRow:
     """The computing time or the traffic of one instance in one stage of its work."""
 
     instance: str
-    """Its name."""
     stage: Work | Purpose
     busy_us: int = 0
     """Simulated time it spent computing."""
@@ -122,7 +118,6 @@ class Outcome:
     """The result of a run."""
 
     scenario: str
-    """Its name."""
     seed: int
     """Its master seed."""
     findings: Mapping[Invariant, Finding]

@@ -110,7 +110,7 @@ class _Simulation:
         self._follower = follower
         self._rounds = RoundNumbers()
         self._verifier = Verifier(coalition.chain_id)
-        self._plan = plan = _plan_of(scenario, coalition, self._rounds)
+        self._plan = plan = _make_run_plan(scenario, coalition, self._rounds)
         self._clock = SimpyClock(0 if barrier is None else barrier.time_us)
         network = open_network(self._clock, links_after(plan.links, barrier))
         self._meter = TrafficMeter(
@@ -187,7 +187,7 @@ class _Simulation:
         node = judging_node(self._scenario.protocol, name, trust)
         if self._follower is None:
             return node
-        return _Followed(node, config.instance, self._clock, self._follower)
+        return _FollowedNode(node, config.instance, self._clock, self._follower)
 
     def start(self, *, resumed: bool) -> None:
         """Schedule the start of the user's adversary, if there is one, and then of the hosts."""
@@ -235,18 +235,20 @@ class _Simulation:
 
     def outcome(self, trace: TraceWriter, end: End) -> Outcome:
         """The result, without hospitals whose request to join was still open at the end."""
-        known = []
+        hospitals = []
         for host, hospital in self._hosts:
             state = hospital.replica.state
             if state.ended and hospital.node not in state.logs:
                 self._directory.forget(host.instance)
             else:
-                known.append((host, hospital))
+                hospitals.append((host, hospital))
         scenario, coalition, monitor = self._scenario, self._coalition, self._monitor
-        return conclude(scenario, coalition, monitor, known, self._meter, trace, self._awaited, end)
+        return conclude(
+            scenario, coalition, monitor, hospitals, self._meter, trace, self._awaited, end
+        )
 
 
-def _plan_of(scenario: Scenario, coalition: Coalition, rounds: RoundNumbers) -> RunPlan:
+def _make_run_plan(scenario: Scenario, coalition: Coalition, rounds: RoundNumbers) -> RunPlan:
     plan = plan_of(
         scenario.hospitals,
         scenario.instances,
@@ -268,7 +270,7 @@ def _plan_of(scenario: Scenario, coalition: Coalition, rounds: RoundNumbers) -> 
 
 
 @dataclass(frozen=True, slots=True)
-class _Followed:
+class _FollowedNode:
     """A node whose steps a follower observes."""
 
     node: Node

@@ -25,12 +25,12 @@ class ClearAggregation(Aggregation):
     def contribute(self, update: TrainedUpdate) -> tuple[Contribution, Cost]:
         """Sign the update, with a norm proof if the scenario asks for one."""
         slot = self._slot
-        made = slot.prover.prove(update, self._place, None)
-        if made is None:
+        proof = slot.prover.prove(update, self._place, None)
+        if proof is None:
             entry = slot.prover.make_entry(update)
             return Contribution(update, entry, self._sign(entry, update.origin)), NO_COST
-        signature = self._sign(made.entry, update.origin)
-        own = Contribution(update, made.entry, signature, made.file, made.payload)
+        signature = self._sign(proof.entry, update.origin)
+        own = Contribution(update, proof.entry, signature, proof.file, proof.payload)
         return own, {Work.PROVE: slot.costs.prove_us(update.delta.numel())}
 
     def check(self, message: UpdateMessage) -> Contribution:
@@ -43,8 +43,8 @@ class ClearAggregation(Aggregation):
             values = check_total(self._rule, [file.commitment], message.payload)
             delta = norm.update_of(values)
         update = Update(entry.author, delta, entry.sample_count)
-        if norm is None and (found := update_digest(update)) != entry.update:
-            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", found.hex())
+        if norm is None and (digest := update_digest(update)) != entry.update:
+            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", digest.hex())
         return Contribution(update, entry, message.signature, message.proof, message.payload)
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
@@ -70,11 +70,11 @@ class ClearAggregation(Aggregation):
         if not slot.state.triggers or part.update is None or slot.mine.trainer.attacks(slot.number):
             return False
         weights = apply(plan.model, from_bytes(plan.model, slot.model), part.update.delta)
-        found = obeys(plan, weights, slot.state.triggers)
-        if found:
+        has_backdoor = obeys(plan, weights, slot.state.triggers)
+        if has_backdoor:
             reason = "the update brings a recalled backdoor back"
             slot.mine.note("refuse", **{"from": part.entry.author, "reason": reason})
-        return found
+        return has_backdoor
 
     def _admit(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the aggregate of the admitted updates, if any, and attach all for checking."""

@@ -26,7 +26,7 @@ from tclearn.ledger.secure_aggregation.masking import MaskedContribution
 
 def colluding(
     truth: Answer,
-    said: Mapping[NodeId, Answer],
+    earlier: Mapping[NodeId, Answer],
     allies: Sequence[NodeId],
     own: MaskedContribution,
     keys: EpochKeys,
@@ -34,11 +34,11 @@ def colluding(
 ) -> Answer:
     """A colluder's answer in a dispute.
 
-    `truth` is its honest answer, `said` has the answers of the colluders before it, `allies` are
+    `truth` is its honest answer, `earlier` has the answers of the colluders before it, `allies` are
     the other colluders in the sum, sorted, and `own` is its submitted update.
     """
     answer = truth
-    for ally, theirs in said.items():
+    for ally, theirs in earlier.items():
         answer = claiming(answer, "others", ally, dict(theirs.own)[truth.node])
     later = next((each for each in allies if each > truth.node), None)
     if later is None:

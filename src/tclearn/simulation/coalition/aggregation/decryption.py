@@ -32,7 +32,6 @@ class EncryptedSum:
     """Encrypted updates, added up."""
 
     name: Digest
-    """Its identifier."""
     payloads: tuple[Digest, ...]
     """The digests of the ciphertexts."""
     total: Residues = field(repr=False)
@@ -47,7 +46,7 @@ def added_up(rule: NormRule, terms: tuple[SumTerm, ...]) -> EncryptedSum:
         Violation: ``BAD_PAYLOAD``: one of them is none.
     """
     payloads = tuple(sha256(each.payload) for each in terms)
-    name = sum_name([(each.author, found) for each, found in zip(terms, payloads, strict=True)])
+    name = sum_name([(each.author, payload) for each, payload in zip(terms, payloads, strict=True)])
     total = bfv.added([read_encrypted(rule, each.author, each.payload) for each in terms])
     return EncryptedSum(name, payloads, total)
 
@@ -66,7 +65,9 @@ def check_may_open(request: SumRequest, state: ChainState, keys: SumKeys) -> Non
         raise Violation("BAD_AUTHOR", expected, ", ".join(authors) or "none")
 
 
-def partial_of(rule: NormRule, request: SumRequest, found: EncryptedSum, keys: SumKeys) -> bytes:
+def partial_of(
+    rule: NormRule, request: SumRequest, encrypted_sum: EncryptedSum, keys: SumKeys
+) -> bytes:
     """Return a holder's decryption share of a sum that it has computed itself.
 
     Raises:
@@ -77,11 +78,13 @@ def partial_of(rule: NormRule, request: SumRequest, found: EncryptedSum, keys: S
         raise Violation("BAD_PAYLOAD", f"a question to {', '.join(who)}", keys.node)
     numbers = [keys.holders.index(each) + 1 for each in who if each in keys.holders]
     # The same for the same question: whoever asks again after a crash learns nothing new.
-    seed = digest("tclearn/sum-flooding/v1", [keys.seed, request.slot, found.name, list(who)])
+    seed = digest(
+        "tclearn/sum-flooding/v1", [keys.seed, request.slot, encrypted_sum.name, list(who)]
+    )
     exponent = threshold.flooding_exponent(packing_of(rule), len(keys.holders))
     try:
         part = threshold.partial_decryption(
-            found.total, keys.share, numbers, exponent, found.name, seed
+            encrypted_sum.total, keys.share, numbers, exponent, encrypted_sum.name, seed
         )
     except HomomorphicError as error:
         raise Violation("BAD_PAYLOAD", "a sum to open", str(error)) from None
@@ -138,7 +141,6 @@ class SumOpening:
     ) -> None:
         """Add up encrypted updates; `tried` are the sets of holders asked before a crash."""
         self.slot = slot
-        """The slot."""
         self.parts = tuple(parts)
         """The contributions in the sum."""
         self.terms = tuple(
@@ -147,7 +149,6 @@ class SumOpening:
         )
         """The same, as the holders receive them."""
         self.sum = added_up(rule, self.terms)
-        """The sum."""
         self._rule, self._keys = rule, keys
         self._attempts = [_Attempt(each) for each in tried]
 

@@ -43,17 +43,17 @@ class EncryptedAggregation(Aggregation):
     def contribute(self, update: TrainedUpdate) -> tuple[Contribution, Cost]:
         """Prove and encrypt the update; sign its entry and its ciphertexts."""
         slot, place = self._slot, self._place
-        made = slot.prover.prove(update, place, self._keys)
-        if made is None:
+        proof = slot.prover.prove(update, place, self._keys)
+        if proof is None:
             raise SimulationError("expected encrypted updates to be proven")
         own = Contribution(
             update=None,
-            entry=made.entry,
-            signature=self._sign(made.entry, update.origin),
-            proof=made.file,
-            payload=made.payload,
+            entry=proof.entry,
+            signature=self._sign(proof.entry, update.origin),
+            proof=proof.file,
+            payload=proof.payload,
             payload_signature=slot.signer.sign_payload(
-                place.slot, place.base, made.entry, made.payload
+                place.slot, place.base, proof.entry, proof.payload
             ),
         )
         return own, {
@@ -93,17 +93,17 @@ class EncryptedAggregation(Aggregation):
         if asked is None or asked[0] != self._slot.number:
             return ()
         parts, tried = read_sum(asked[1], self._slot.mine.replica.blobs)
-        self._sum = found = SumOpening(self._rule, self._slot.number, self._keys, parts, tried)
-        self._requests = [self._request(found, number) for number in range(len(tried))]
-        return self._ask(found)
+        self._sum = opening = SumOpening(self._rule, self._slot.number, self._keys, parts, tried)
+        self._requests = [self._request(opening, number) for number in range(len(tried))]
+        return self._ask(opening)
 
     def due(self, key: str) -> Effects:
         """After the wait for the last holders, ask others, or the same ones again."""
-        found = self._sum
-        if found is None or key != f"{UNOPENED}/{len(found.tried)}" or not found.missing:
+        opening = self._sum
+        if opening is None or key != f"{UNOPENED}/{len(opening.tried)}" or not opening.missing:
             return ()
-        self._unreliable.update(found.missing)
-        return self._ask_others(found) or self._post(found)
+        self._unreliable.update(opening.missing)
+        return self._ask_others(opening) or self._post(opening)
 
     @handles(SumRequest)
     def _answer(self, _: str, request: SumRequest) -> Effects:
@@ -112,55 +112,55 @@ class EncryptedAggregation(Aggregation):
         if request.author != slot.leader:
             raise Violation("BAD_PAYLOAD", f"an encrypted sum of {slot.leader}", request.author)
         lies = interposer is not None and interposer.adds_wrongly(slot.number)
-        part = self._part(request, lies=lies)
-        return (Post(slot.config.instances_of(slot.leader), part, self._effort(request)),)
+        part = self._compute_share(request, lies=lies)
+        return (Post(slot.config.instances_of(slot.leader), part, self._decryption_cost(request)),)
 
-    def _effort(self, request: SumRequest) -> Cost:
+    def _decryption_cost(self, request: SumRequest) -> Cost:
         """The time for adding encrypted updates and computing a decryption share."""
         costs, count = self._slot.costs, ciphertexts_of(self._rule)
         needed_us = costs.decrypt_us(count) + costs.add_us(count * len(request.terms))
         return {Work.DECRYPT: needed_us, Work.SIGN: costs.sign_us}
 
-    def _ask_others(self, found: SumOpening) -> Effects:
+    def _ask_others(self, opening: SumOpening) -> Effects:
         """Ask the next holders, if there are any; the request is written to disk first."""
-        if not found.ask_others(self._unreliable):
+        if not opening.ask_others(self._unreliable):
             return ()
         state, blobs = self._opened, self._slot.mine.replica.blobs
-        if state.asked is not None and state.asked[0] != found.slot:
+        if state.asked is not None and state.asked[0] != opening.slot:
             forget_sum(state.asked[1], blobs)
-        state.ask(found.slot, write_sum(found.parts, found.tried, blobs))
-        self._requests.append(self._request(found, len(found.tried) - 1))
-        return self._ask(found)
+        state.ask(opening.slot, write_sum(opening.parts, opening.tried, blobs))
+        self._requests.append(self._request(opening, len(opening.tried) - 1))
+        return self._ask(opening)
 
-    def _request(self, found: SumOpening, attempt: int) -> SumRequest:
+    def _request(self, opening: SumOpening, attempt: int) -> SumRequest:
         """The signed request of an attempt."""
-        who = found.tried[attempt]
-        asked = SumRequest(found.slot, self._slot.node, attempt, who, found.terms, b"")
-        return replace(asked, signature=self._slot.signer.sign_request(asked, found.sum.name))
+        who = opening.tried[attempt]
+        asked = SumRequest(opening.slot, self._slot.node, attempt, who, opening.terms, b"")
+        return replace(asked, signature=self._slot.signer.sign_request(asked, opening.sum.name))
 
-    def _ask(self, found: SumOpening) -> Effects:
+    def _ask(self, opening: SumOpening) -> Effects:
         """Ask the holders of the last attempt; this hospital adds its own share at once."""
         request = self._requests[-1]
         taken: Effects = ()
         cost = NO_COST
         if self._slot.node in request.responders:
             try:
-                part = self._part(request)
+                part = self._compute_share(request)
             except Violation as error:  # no other honest holder would open it either
                 self._sum = None
                 return (Refused(self._slot.node, str(error)),)
-            taken, cost = self._take(part.author, part), self._effort(request)
-        return (*self._post(found, cost), *taken)
+            taken, cost = self._take(part.author, part), self._decryption_cost(request)
+        return (*self._post(opening, cost), *taken)
 
-    def _post(self, found: SumOpening, cost: Cost = NO_COST) -> Effects:
+    def _post(self, opening: SumOpening, cost: Cost = NO_COST) -> Effects:
         """Ask the holders whose share is missing; a recovered one sends the same share again."""
-        missing, request = found.missing, self._requests[-1]
+        missing, request = opening.missing, self._requests[-1]
         if not missing:
             return ()
         asked = self._slot.config.instances_of(*missing)
         patience_us = self._slot.timeout_us // 4
-        key = f"{UNOPENED}/{len(found.tried)}"
-        return Post(asked, request, cost), Wait(patience_us, key, found.slot)
+        key = f"{UNOPENED}/{len(opening.tried)}"
+        return Post(asked, request, cost), Wait(patience_us, key, opening.slot)
 
     @handles(PartialMessage)
     def _take(self, _: str, part: PartialMessage) -> Effects:
@@ -170,35 +170,37 @@ class EncryptedAggregation(Aggregation):
             SignatureError: It is not signed by its author.
             Violation: It is none.
         """
-        found = self._sum
-        if found is None or part.attempt >= len(self._requests):
+        opening = self._sum
+        if opening is None or part.attempt >= len(self._requests):
             return ()
         state, request = self._slot.state, self._requests[part.attempt]
-        self._slot.verifier.check_part(part, request, found.sum.name, state.members)
+        self._slot.verifier.check_part(part, request, opening.sum.name, state.members)
         try:
-            total = found.take(part.attempt, part.author, part.partial)
+            total = opening.take(part.attempt, part.author, part.partial)
         except Violation as error:
             if error.code != "BAD_TOTAL":
                 raise
-            again = self._ask_others(found)
+            again = self._ask_others(opening)
             if not again:
-                self._suspect(found)
+                self._suspect(opening)
             return (Refused(self._slot.node, str(error)), *again)
         if total is None:
             return ()
         self._sum = None
-        self._suspect(found)
+        self._suspect(opening)
         slot = self._slot
-        made = apply_total(slot.plan, slot.model, total, len(found.parts), slot.state.bound_step)
-        return self._propose_model(made, found.parts, total)
+        candidate = apply_total(
+            slot.plan, slot.model, total, len(opening.parts), slot.state.bound_step
+        )
+        return self._propose_model(candidate, opening.parts, total)
 
-    def _suspect(self, found: SumOpening) -> None:
+    def _suspect(self, opening: SumOpening) -> None:
         """Ask suspected holders last from now on, and report them to the observer."""
-        self._unreliable.update(found.spoilers)
-        if found.spoilers and not found.may_be_false:
-            self._slot.observer.suspected(self._slot.config.instance, found.spoilers)
+        self._unreliable.update(opening.spoilers)
+        if opening.spoilers and not opening.may_be_false:
+            self._slot.observer.suspected(self._slot.config.instance, opening.spoilers)
 
-    def _part(self, request: SumRequest, *, lies: bool = False) -> PartialMessage:
+    def _compute_share(self, request: SumRequest, *, lies: bool = False) -> PartialMessage:
         """This hospital's decryption share of a sum that it has computed itself.
 
         The sum is written to disk first, so that the hospital never decrypts another one in the
@@ -208,17 +210,19 @@ class EncryptedAggregation(Aggregation):
             SignatureError: Somebody did not sign what stands there under its name.
             Violation: It does not open this sum.
         """
-        state, found = self._slot.state, added_up(self._rule, request.terms)
-        self._slot.verifier.check_request(request, found.name, found.payloads, state)
+        state, encrypted_sum = self._slot.state, added_up(self._rule, request.terms)
+        self._slot.verifier.check_request(
+            request, encrypted_sum.name, encrypted_sum.payloads, state
+        )
         check_may_open(request, state, self._keys)
-        partial = partial_of(self._rule, request, found, self._keys)
+        partial = partial_of(self._rule, request, encrypted_sum, self._keys)
         if lies:
             partial = bytes(len(partial))
         try:
-            self._opened.open(request.slot, found.name)
+            self._opened.open(request.slot, encrypted_sum.name)
         except ConflictError:
             raise Violation("BAD_PAYLOAD", "one sum to open in a slot", "another") from None
-        signature = self._slot.signer.sign_part(request, found.name, partial)
+        signature = self._slot.signer.sign_part(request, encrypted_sum.name, partial)
         if signature is None:
             raise Violation("BAD_PAYLOAD", "the holders that were named before", "others")
         return PartialMessage(request.slot, self._slot.node, request.attempt, partial, signature)

@@ -31,20 +31,20 @@ class EpochExchange:
 
     def __init__(self, slot: Slot) -> None:
         """Start with this hospital's card. Authors that blocked the last sum are not awaited."""
-        state, kept = slot.state, slot.mine.kept_keys
-        if state.genesis.epochs is None or kept is None:
+        state, keystore = slot.state, slot.mine.kept_keys
+        if state.genesis.epochs is None or keystore is None:
             raise Violation("BAD_EPOCH", "a coalition whose members make keys", "another")
-        self._slot, self._kept = slot, kept
+        self._slot, self._keystore = slot, keystore
         members = candidates_for_keys(state)
         self._awaited = members - {slot.node} - slot.mine.memory.silent
         place = (state.chain_id, slot.number, slots_of(state.genesis.epochs, state.members))
-        self._exchange = KeyExchange(slot.node, *place, members, kept.secret)
+        self._exchange = KeyExchange(slot.node, *place, members, keystore.secret)
         self._shown = (False, False)
         self._tries = 0
 
     def begin(self) -> Effects:
         """Send the public key to which the others encrypt their parts."""
-        return (*self._show(), self._patience())
+        return (*self._show(), self._wait())
 
     @handles(KeyMessage)
     def _receive(self, _: str, message: KeyMessage) -> Effects:
@@ -69,10 +69,10 @@ class EpochExchange:
         self._tries += 1
         if self._slot.proposed or self._tries >= _TRIES:
             return ()
-        found = self._propose(patient=self._tries < _TRIES // 2)
-        return found or (*self._show(), self._patience())
+        proposal = self._propose(patient=self._tries < _TRIES // 2)
+        return proposal or (*self._show(), self._wait())
 
-    def _patience(self) -> Wait:
+    def _wait(self) -> Wait:
         delay_us = self._slot.timeout_us // _TRIES
         return Wait(delay_us, CARDS, self._slot.number)
 
@@ -80,7 +80,7 @@ class EpochExchange:
         """Send the card, after writing the secrets that it confirms to disk."""
         card = self._exchange.card()
         if card.held:
-            self._kept.keep(self._exchange.received)
+            self._keystore.keep(self._exchange.received)
         signature = self._slot.signer.sign_card(card)
         return (
             Post(self._slot.config.peers, KeyMessage(card, signature), self._slot.mine.signing),
@@ -96,21 +96,23 @@ class EpochExchange:
         if len(pairs) < pair_count(len(members)):
             if patient:
                 return ()
-            members = _most_agreeing(self._slot.node, pairs)
+            members = _find_agreeing_members(self._slot.node, pairs)
         if not greatest_quorum(members, state.members.quorum_sets):
             return ()
         number = 1 if state.epoch is None else state.epoch.said.number + 1
         return self._slot.propose(self._exchange.candidate(number, members))
 
 
-def _most_agreeing(node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]]) -> frozenset[NodeId]:
+def _find_agreeing_members(
+    node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]]
+) -> frozenset[NodeId]:
     """The largest set of members with pairwise agreeing cards that contains a given one."""
     import networkx as nx  # heavy, and only asked for where somebody is silent or lies
 
     graph = nx.Graph(pairs)
     graph.add_node(node)
-    found, _ = nx.max_weight_clique(graph.subgraph([node, *graph[node]]), weight=None)
-    return frozenset(found)
+    clique, _ = nx.max_weight_clique(graph.subgraph([node, *graph[node]]), weight=None)
+    return frozenset(clique)
 
 
 def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
@@ -120,7 +122,7 @@ def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
 
 def holds(mine: Incarnation, candidate: EpochCandidate) -> bool:
     """Whether a leader's claim about new keys matches this hospital's own keys."""
-    kept = mine.kept_keys
-    return kept is not None and (
-        mine.node not in candidate.members or kept.agreed(candidate) is not None
+    keystore = mine.kept_keys
+    return keystore is not None and (
+        mine.node not in candidate.members or keystore.agreed(candidate) is not None
     )

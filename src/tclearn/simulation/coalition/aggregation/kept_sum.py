@@ -55,7 +55,7 @@ def write_sum(
     parts: Sequence[Contribution], tried: Sequence[tuple[NodeId, ...]], blobs: Blobs
 ) -> bytes:
     """Store the files of a sum, and encode the rest with the sets of holders `tried`."""
-    kept = tuple(
+    stored_parts = tuple(
         _Part(
             author=part.entry.author,
             update=part.entry.update,
@@ -69,7 +69,7 @@ def write_sum(
         for part in parts
     )
     attempts = tuple(_Attempt(number, each) for number, each in enumerate(tried))
-    return encode(_KEPT.write(_Kept(kept, attempts)))
+    return encode(_KEPT.write(_Kept(stored_parts, attempts)))
 
 
 def forget_sum(content: bytes, blobs: Blobs) -> None:
@@ -88,8 +88,8 @@ def read_sum(
         EncodingError: When the content is damaged.
         Violation: As well.
     """
-    kept = _KEPT.read(decode(content))
-    if not kept.attempts:
+    stored = _KEPT.read(decode(content))
+    if not stored.attempts:
         raise Violation("BAD_SCHEMA", "somebody who was asked", "nobody")
     parts = [
         Contribution(
@@ -100,6 +100,6 @@ def read_sum(
             blobs.get(each.payload),
             payload_signature=each.payload_signature,
         )
-        for each in kept.parts
+        for each in stored.parts
     ]
-    return parts, [each.responders for each in kept.attempts]
+    return parts, [each.responders for each in stored.attempts]

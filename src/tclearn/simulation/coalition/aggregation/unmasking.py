@@ -50,25 +50,25 @@ class Unmasking:
         self._hidden = memory.hidden if memory.hidden and memory.hidden.entry in counted else None
         self._steps: set[str] = set()
         self._until_us = 0
-        self._told: set[Digest] = set()
+        self._reported: set[Digest] = set()
         allies = () if slot.config.interposer is None else slot.config.interposer.allies
         self._allies = sorted(set(self._opening.summed.authors).intersection(allies) - {slot.node})
         self._backed = frozenset(each for each in self._allies if each < slot.node)
 
     def begin(self) -> Effects:
         """Send this hospital's seeds."""
-        return (*self._show(self._opening.seeds()), self._wait(), *self._go_on())
+        return (*self._show(self._opening.seeds()), self._wait(), *self._advance())
 
     def due(self, key: str) -> Effects:
         """Reveal the shares for silent authors; if these do not suffice, name the authors."""
         if key != SILENT or self._slot.now() < self._until_us or self._opening.total is not None:
             return ()
-        if not self._opening.failed and self._first("help"):
-            return (*self._show(self._opening.shares()), self._wait(), *self._go_on())
+        if not self._opening.failed and self._take_step_once("help"):
+            return (*self._show(self._opening.shares()), self._wait(), *self._advance())
         late = sorted(self._progress.owing - self._progress.late, key=natural)
         self._progress.late |= self._progress.owing
-        named = [self._unopened(each, f"{each} is silent") for each in late]
-        return (*named, *self._show(self._opening.shares()), *self._go_on())
+        named = [self._report_failure(each, f"{each} is silent") for each in late]
+        return (*named, *self._show(self._opening.shares()), *self._advance())
 
     @handles(SeedMessage, AnswerMessage)
     def _receive(self, _: str, message: SeedMessage | AnswerMessage) -> Effects:
@@ -83,9 +83,9 @@ class Unmasking:
                 self._opening.dispute.hear(message)
         except (MaskingError, ProofError, Violation) as error:
             effects.append(Refused(message.author, str(error)))
-        return (*effects, *self._go_on())
+        return (*effects, *self._advance())
 
-    def _go_on(self) -> Effects:
+    def _advance(self) -> Effects:
         return (*self._dispute(), *self._propose())
 
     def _propose(self) -> Effects:
@@ -94,7 +94,7 @@ class Unmasking:
         if not slot.leads or slot.proposed:
             return ()
         if total is None:
-            motion = slot.mine.evidence.next_motion(slot.state) if self._told else None
+            motion = slot.mine.evidence.next_motion(slot.state) if self._reported else None
             return () if motion is None else slot.propose(*motion)
         model = apply_total(slot.plan, slot.model, total, len(updates), slot.state.bound_step)
         base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
@@ -108,33 +108,38 @@ class Unmasking:
         """After a failed recovery, send the steps of the dispute that identifies the cheat."""
         opening, effects = self._opening, list[Effect]()
         unheard = self._backed & opening.dispute.unanswered  # a colluder answers after these
-        if opening.failed and unheard <= self._progress.late and self._first("answer"):
+        if opening.failed and unheard <= self._progress.late and self._take_step_once("answer"):
             effects += (*self._answer(), self._wait())
         # Who waits for an answer in vain shows its update later, and others wait for that.
         if (
             opening.failed
             and opening.dispute.unanswered <= self._progress.late
-            and self._first("show")
+            and self._take_step_once("show")
         ):
             effects += (*self._show_vectors(), self._wait(2))
-        found = None if "end" in self._steps else opening.judge()
-        if found is not None and self._first("judge"):
+        ruling = None if "end" in self._steps else opening.judge()
+        if ruling is not None and self._take_step_once("judge"):
             effects += (*self._show(opening.due_seeds()), self._wait())
-            found = opening.judge()
-        self._keep(opening.evidence(found))
-        if found is not None and not opening.closed and self._first("end") and not found.anybody:
+            ruling = opening.judge()
+        self._keep(opening.evidence(ruling))
+        if (
+            ruling is not None
+            and not opening.closed
+            and self._take_step_once("end")
+            and not ruling.anybody
+        ):
             proposer = opening.summed.collection.proposer
-            effects.append(self._unopened(proposer, "an unidentified hospital cheated"))
+            effects.append(self._report_failure(proposer, "an unidentified hospital cheated"))
         return effects
 
-    def _first(self, step: str) -> bool:
+    def _take_step_once(self, step: str) -> bool:
         """Whether this step is taken for the first time."""
         if step in self._steps:
             return False
         self._steps.add(step)
         return True
 
-    def _unopened(self, node: NodeId, why: str) -> Effect:
+    def _report_failure(self, node: NodeId, why: str) -> Effect:
         """Report a failed recovery to the trace and the observer."""
         slot = self._opening.summed.slot
         self._slot.observer.unopened(self._slot.node, slot, why)
@@ -153,8 +158,8 @@ class Unmasking:
         dispute = self._opening.dispute
         answer, rule, keys = dispute.answer(), self._opening.summed.norm, self._slot.mine.masks
         if self._allies and self._hidden is not None and keys is not None:
-            said = dispute.said_by(self._backed)
-            answer = colluding(answer, said, self._allies, self._hidden, keys, rule)
+            earlier = dispute.said_by(self._backed)
+            answer = colluding(answer, earlier, self._allies, self._hidden, keys, rule)
         signature = self._slot.signer.sign_answer(self._slot.number, answer)
         message = AnswerMessage(self._slot.number, answer, signature)
         dispute.hear(message)
@@ -173,12 +178,12 @@ class Unmasking:
         vectors = DisputeVectors(hidden.payload, hidden.response)
         return self._show(SeedMessage(self._slot.number, self._slot.node, vectors=vectors), cost)
 
-    def _keep(self, found: Iterable[Opening]) -> None:
+    def _keep(self, pieces: Iterable[Opening]) -> None:
         """Keep new evidence, each piece once."""
-        for evidence in found:
+        for evidence in pieces:
             subject = evidence_subject(evidence)
-            if subject not in self._told:
-                self._told.add(subject)
+            if subject not in self._reported:
+                self._reported.add(subject)
                 self._slot.mine.evidence.keep(evidence, self._slot.state)
 
     def _show(self, message: SeedMessage | None, cost: Cost = NO_COST) -> Effects:

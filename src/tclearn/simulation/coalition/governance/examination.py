@@ -59,9 +59,9 @@ class Examination:
         before it changes a single prediction on G.
         """
         effect, rise = self._effect(self._tested, target), self._section.effect_ppm
-        if effect < rise or not self._comparable:
+        if effect < rise or not self._comparable_models:
             return None
-        effects = {each: self._effect(each, target) for each in self._comparable}
+        effects = {each: self._effect(each, target) for each in self._comparable_models}
         good, least = min(effects.items(), key=lambda each: each[1])
         if effect - least < rise:
             return None
@@ -71,22 +71,24 @@ class Examination:
 
     def global_harm(self) -> Harm | None:
         """Find that an earlier model is significantly more accurate on G."""
-        return self._harm(RecallGround.GLOBAL_HARM, self._plan.global_set)
+        return self._find_harm(RecallGround.GLOBAL_HARM, self._plan.global_set)
 
     def local_harm(self) -> Harm | None:
         """Find the same on this hospital's L."""
-        return self._harm(RecallGround.LOCAL_HARM, self._local_set)
+        return self._find_harm(RecallGround.LOCAL_HARM, self._local_set)
 
     def confirms_harm(self, good_height: int) -> bool:
         """Whether this hospital's L shows the loss that another hospital reports."""
-        named = self._readable(each for each in self._ancestors if each.height == good_height)
+        named = self._readable_models(
+            each for each in self._ancestors if each.height == good_height
+        )
         earlier = [self._hits(each, self._local_set) for each in named]
         current = self._hits(self._tested, self._local_set)
         return better_model(earlier, current, _CONFIRMATION_PPM) is not None
 
-    def _harm(self, ground: RecallGround, samples: Samples) -> Harm | None:
+    def _find_harm(self, ground: RecallGround, samples: Samples) -> Harm | None:
         # On a skewed L, untrained weights that always give one answer can beat a good model.
-        models = self._readable(each for each in self._recent if each.height)
+        models = self._readable_models(each for each in self._recent if each.height)
         earlier = [self._hits(each, samples) for each in models]
         current = self._hits(self._tested, samples)
         best = better_model(earlier, current, self._section.significance_ppm)
@@ -96,22 +98,22 @@ class Examination:
         return Harm(models[best], RecallEvidence(ground, self._tested.height, measured))
 
     @cached_property
-    def _comparable(self) -> list[AcceptedModel]:
+    def _comparable_models(self) -> list[AcceptedModel]:
         samples = self._plan.global_set
         least = _accuracy(self._hits(self._tested, samples)) - _COMPARABLE_PPM
-        models = self._readable(each for each in self._recent if each.height)
+        models = self._readable_models(each for each in self._recent if each.height)
         return [each for each in models if _accuracy(self._hits(each, samples)) >= least]
 
-    def _readable(self, models: Iterable[AcceptedModel]) -> list[AcceptedModel]:
+    def _readable_models(self, models: Iterable[AcceptedModel]) -> list[AcceptedModel]:
         """Where files are encrypted, a new member lacks those from before it joined."""
-        found = []
+        readable = []
         for each in models:
             try:
                 self._load(each)
             except BlobError:
                 continue
-            found.append(each)
-        return found
+            readable.append(each)
+        return readable
 
     def _load(self, model: AcceptedModel) -> Weights:
         if model.height not in self._weights:

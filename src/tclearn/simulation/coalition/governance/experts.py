@@ -18,7 +18,7 @@ class Experts:
 
     def __init__(self, mine: Incarnation) -> None:
         self._mine = mine
-        self._given: dict[int, OpinionNotice] = {}
+        self._opinions: dict[int, OpinionNotice] = {}
         self._decided: set[tuple[Digest, int]] = set()
 
     def settle(self, notice: OpinionNotice) -> None:
@@ -32,11 +32,13 @@ class Experts:
             answer = next(self._open_answers(asked.answers, state), None)
             return None if answer is None else OpinionNotice(node, *answer, text)
         # All experts rate the model that was current when they were asked, unless it is withdrawn.
-        given = self._given.get(asked.from_round)
-        if given is None or all(each.model.tensors != given.model for each in state.models):
-            rating = self._rating() if asked.rating_ppm is None else asked.rating_ppm
-            self._given[asked.from_round] = OpinionNotice(node, state.model.tensors, rating, text)
-        return self._given[asked.from_round]
+        previous = self._opinions.get(asked.from_round)
+        if previous is None or all(each.model.tensors != previous.model for each in state.models):
+            rating = self._rate() if asked.rating_ppm is None else asked.rating_ppm
+            self._opinions[asked.from_round] = OpinionNotice(
+                node, state.model.tensors, rating, text
+            )
+        return self._opinions[asked.from_round]
 
     def _open_answers(self, file: str, state: ChainState) -> Iterator[tuple[Digest, int]]:
         ratings = self._mine.shared.coalition.answers[file]
@@ -44,7 +46,7 @@ class Experts:
         answers = ((each.model.tensors, ratings[each.height]) for each in rated)
         return (each for each in answers if each not in self._decided)
 
-    def _rating(self) -> int:
+    def _rate(self) -> int:
         """The score on the experts' own patients, or on L while they have none."""
         mine, plan, cases = self._mine, self._mine.data.plan, self._own_patients()
         if cases is None or not len(cases):

@@ -89,7 +89,7 @@ class NoticePool:
         self._mine = mine
         self._past = RollbackCheck(mine)
         self._verifier = shared.verifier
-        self._told_keys = _told_keys(shared.scenario, shared.coalition)
+        self._announced_keys = _announced_keys(shared.scenario, shared.coalition)
         ordered = sorted(shared.scenario.notices, key=lambda each: each.from_round)
         self._own = [each for each in ordered if each.hospital == node]
         losses = (each.from_round for each in self._own if isinstance(each, planned.Replace))
@@ -112,11 +112,11 @@ class NoticePool:
         body = block.core.body
         if self.recalls is not None:
             self.recalls.settle(block.core)
-        found = about(body) if isinstance(body, Notice) else None
-        if found is None or self._is_unheard(body):
+        topic = about(body) if isinstance(body, Notice) else None
+        if topic is None or self._is_unheard(body):
             return
-        self._decided[found] = block.core.height
-        kind, author = found
+        self._decided[topic] = block.core.height
+        kind, author = topic
         if author == self._node:
             settled = next((each for each in self._own if each.kind == kind), None)
             if isinstance(body, OpinionNotice):
@@ -132,8 +132,8 @@ class NoticePool:
         """Whether a request brings a key that was not announced outside the ledger."""
         if not isinstance(body, MembershipNotice) or body.action not in SIGNED_WITH_NEW_KEY:
             return False
-        told = self._told_keys.get(body.node, ())
-        return body.member is None or body.member.voting_key not in told
+        announced = self._announced_keys.get(body.node, ())
+        return body.member is None or body.member.voting_key not in announced
 
     def ask(self) -> Effects:
         """Send the due requests, for the slot after the one that opens."""
@@ -144,7 +144,7 @@ class NoticePool:
             return examining
         first = state.height + AHEAD
         # Where updates are hidden, every other slot has no place for it.
-        messages = self._signed(notice, range(first, first + 1 + state.genesis.masks))
+        messages = self._sign(notice, range(first, first + 1 + state.genesis.masks))
         for message in messages:
             self.keep(mine.config.instance, message)
         return (*examining, *(Post(mine.config.peers, each, mine.signing) for each in messages))
@@ -155,9 +155,9 @@ class NoticePool:
             yield self.recalls.request(state)
         due = [each for each in self._own if each.from_round <= state.round_count + 1]
         for each in sorted(due, key=lambda each: not isinstance(each, planned.Replace)):
-            yield self._notice(each, state)
+            yield self._make_notice(each, state)
 
-    def _signed(self, notice: Notice, turns: Iterable[int]) -> Sequence[NoticeMessage]:
+    def _sign(self, notice: Notice, turns: Iterable[int]) -> Sequence[NoticeMessage]:
         """Sign a notice for some slots, except those for which another one is signed."""
         seals = ((turn, self._mine.signer.sign_notice(turn, notice)) for turn in turns)
         return [NoticeMessage(turn, notice, seal) for turn, seal in seals if seal is not None]
@@ -171,12 +171,14 @@ class NoticePool:
         sign gives way to any later one, so a forgery cannot displace a genuine request.
         """
         state = self._mine.replica.state
-        self._asked = {slot: kept for slot, kept in self._asked.items() if slot > state.height}
-        said, author = about(message.notice), message.seal.node
-        known = state.members.nodes.keys() | self._told_keys.keys()
+        self._asked = {
+            slot: requests for slot, requests in self._asked.items() if slot > state.height
+        }
+        topic, author = about(message.notice), message.seal.node
+        nodes = state.members.nodes.keys() | self._announced_keys.keys()
         # Reviews are asked for one member after the other, by who may be a block ahead.
-        near = 0 < message.turn - state.height <= AHEAD + len(known)
-        if said is None or not near or not {author, said[1]} <= known:
+        near = 0 < message.turn - state.height <= AHEAD + len(nodes)
+        if topic is None or not near or not {author, topic[1]} <= nodes:
             return ()
         if self._is_unheard(message.notice):
             return ()
@@ -185,10 +187,10 @@ class NoticePool:
             self._review_periods = {slot: periods[slot] for slot in periods if slot > state.height}
             owners = self._review_periods.setdefault(message.turn, {})
             owners.setdefault(message.notice.owner, state.reviews.period)
-        kept = self._asked.setdefault(message.turn, {})
-        held = kept.get((author, said))
+        requests = self._asked.setdefault(message.turn, {})
+        held = requests.get((author, topic))
         if held is None or not self._is_signed(held, state):
-            kept[author, said] = message
+            requests[author, topic] = message
         return ()
 
     def next_motion(self, state: ChainState) -> Motion | None:
@@ -219,8 +221,8 @@ class NoticePool:
         """Whether it is possible now, and was not asked for before its author knew a decision."""
         if _is_overtaken(message.notice, state):
             return False
-        said = about(message.notice)
-        return said is not None and message.turn > self._decided.get(said, -AHEAD) + AHEAD
+        topic = about(message.notice)
+        return topic is not None and message.turn > self._decided.get(topic, -AHEAD) + AHEAD
 
     def judge(self, slot: int, name: Digest, core: Core, state: ChainState) -> Validated:
         """This hospital's verdict on another's request."""
@@ -244,7 +246,7 @@ class NoticePool:
             reason = reason or OPPOSED
         return Validated(slot, name, not reason, reason or REASON_SOUND, ())
 
-    def _notice(self, asked: planned.Notice, state: ChainState) -> Notice | None:
+    def _make_notice(self, asked: planned.Notice, state: ChainState) -> Notice | None:
         """The notice for a request of the scenario; None if it is not possible yet."""
         node, reason, signer = self._node, asked.reason, self._mine.signer
         match asked:
@@ -262,8 +264,8 @@ class NoticePool:
                 action = Action(asked.kind)
                 return membership(action, node, reason, None, _trust_after(asked, state))
             case planned.Return():
-                found = node in state.quarantined
-                return membership(Action.RETURN, node, reason) if found else None
+                quarantined = node in state.quarantined
+                return membership(Action.RETURN, node, reason) if quarantined else None
             case planned.Withdraw(fraction_ppm=fraction):
                 count, subject = self._mine.data.preview_withdrawal(fraction)
                 if count == 0:
@@ -303,8 +305,8 @@ def _trust_after(asked: planned.Changing, state: ChainState) -> planned.QuorumSe
     if not asked.quorum_sets:
         return None
     members, before = sorted(_members_after(asked, state)), state.members.quorum_sets
-    kept = {each: before[each] for each in members if each in before}
-    return kept | quorum_sets_of(asked.quorum_sets, members)
+    unchanged = {each: before[each] for each in members if each in before}
+    return unchanged | quorum_sets_of(asked.quorum_sets, members)
 
 
 def _members_after(asked: planned.Changing, state: ChainState) -> Iterator[NodeId]:
@@ -313,9 +315,11 @@ def _members_after(asked: planned.Changing, state: ChainState) -> Iterator[NodeI
         yield asked.hospital
 
 
-def _told_keys(scenario: Scenario, coalition: Coalition) -> Mapping[NodeId, tuple[PublicKey, ...]]:
+def _announced_keys(
+    scenario: Scenario, coalition: Coalition
+) -> Mapping[NodeId, tuple[PublicKey, ...]]:
     """The keys announced outside the ledger: all of a joining hospital, and replacements."""
-    told = {
+    announced = {
         node: tuple(key.public_key for key in coalition.later_keys[node])
         for node in robbed_hospitals(scenario.faults)
     }
@@ -323,5 +327,5 @@ def _told_keys(scenario: Scenario, coalition: Coalition) -> Mapping[NodeId, tupl
         if isinstance(each, planned.Join | planned.Replace):
             first = (coalition.keys[each.hospital],) if isinstance(each, planned.Join) else ()
             keys = (*first, *coalition.later_keys.get(each.hospital, ()))
-            told[each.hospital] = tuple(key.public_key for key in keys)
-    return told
+            announced[each.hospital] = tuple(key.public_key for key in keys)
+    return announced

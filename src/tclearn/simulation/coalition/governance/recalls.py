@@ -40,7 +40,7 @@ class RecallDesk:
             for report, target in zip(section.reported, targets, strict=True)
             if not report.to or mine.node in report.to
         ]
-        self._found: Harm | None = None
+        self._harm: Harm | None = None
         self._examined_round: int | None = None
         self._alarmed = False
         self._refused: set[tuple[RecallGround, int]] = set()
@@ -51,10 +51,10 @@ class RecallDesk:
         self._keys.settle(core)
         match core.type, core.body:
             case RecordType.ROLL_BACK, _:
-                self._found, self._alarmed = None, False
+                self._harm, self._alarmed = None, False
             case _, RollBackNotice(recall=RecallEvidence(ground=ground)) as notice:
                 if notice.author == self._mine.node:
-                    self._found, self._alarmed = None, False
+                    self._harm, self._alarmed = None, False
                     self._refused.add((ground, notice.height))
             case RecordType.REJECTED, EndCandidate():
                 self._refused_end_count += 1
@@ -68,26 +68,26 @@ class RecallDesk:
         mine, count, slot = self._mine, state.round_count, state.height + 1
         due = count % self._section.every == 0 or count >= state.genesis.round_count
         # An open finding is renewed, because voters repeat it on their newest G.
-        due = due or self._examined_round is None or self._found is not None
+        due = due or self._examined_round is None or self._harm is not None
         if not due or count == self._examined_round or not mine.decides:
             return ()
-        self._examined_round, self._found = count, None
+        self._examined_round, self._harm = count, None
         if mine.trainer.attacks(slot) or len(state.models) == 1:
             return ()
         examination = Examination(mine, self._section, state.models)
-        self._found = next(filter(self._is_new, self._findings(examination, state)), None)
+        self._harm = next(filter(self._is_new, self._find_harms(examination, state)), None)
         needed_us = mine.shared.coalition.costs.validate_us(examination.sample_count)
         return (Compute({Work.VALIDATE: needed_us}, "examined", slot),)
 
-    def _findings(self, examination: Examination, state: ChainState) -> Iterator[Harm | None]:
+    def _find_harms(self, examination: Examination, state: ChainState) -> Iterator[Harm | None]:
         """Checkable findings come first. A broken model also obeys triggers, so harm leads."""
         if "harm" in self._section.watch:
             yield examination.global_harm()
-        yield from map(examination.backdoor, self._suspected(state))
+        yield from map(examination.backdoor, self._suspected_triggers(state))
         if "harm" in self._section.watch:
             yield examination.local_harm()
 
-    def _suspected(self, state: ChainState) -> list[Target]:
+    def _suspected_triggers(self, state: ChainState) -> list[Target]:
         """The triggers that this hospital would call a backdoor."""
         reported = [target for since, target in self._reports if since <= state.round_count + 1]
         if "backdoor" not in self._section.watch:
@@ -102,7 +102,7 @@ class RecallDesk:
         if (replacement := self._keys.replacement()) is not None:
             self._alarm(RecallGround.LEAKED_KEY, state)
             return replacement
-        harm = next(filter(self._is_new, (self._keys.harm(state.models), self._found)), None)
+        harm = next(filter(self._is_new, (self._keys.harm(state.models), self._harm)), None)
         if harm is None:
             return None
         self._alarm(harm.evidence.ground, state)
@@ -127,12 +127,12 @@ class RecallDesk:
     @property
     def delays_end(self) -> bool:
         """Whether this hospital refuses to end the ledger, because its recall is undecided."""
-        return self._found is not None and self._refused_end_count < _ENDS_REFUSED_MAX
+        return self._harm is not None and self._refused_end_count < _ENDS_REFUSED_MAX
 
     @property
     def fallback_height(self) -> int | None:
         """The last good model, while this hospital's finding is undecided."""
-        return None if self._found is None else self._found.good.height
+        return None if self._harm is None else self._harm.good.height
 
     # As a voter
 
@@ -152,7 +152,9 @@ class RecallDesk:
                 if not _is_same(examination.backdoor(target_of(trigger)), notice):
                     return None
                 # Clean models obey some inputs, too: the effect alone does not prove a backdoor.
-                return CHECKED if target_of(trigger) in self._suspected(state) else on_trust
+                return (
+                    CHECKED if target_of(trigger) in self._suspected_triggers(state) else on_trust
+                )
             case RecallGround.GLOBAL_HARM:
                 return CHECKED if _is_same(examination.global_harm(), notice) else None
             case RecallGround.LOCAL_HARM:

@@ -104,10 +104,10 @@ class Reviewing:
         for owner in filter(self._may_be_drawn, sorted(waiting)):
             members = self._mine.replica.state.members.nodes.keys() - {owner}
             others = [sums for node, sums in self._sums.items() if node in members]
-            found = defects(waiting[owner].sums, others, self._mine.data.plan.global_set)
-            parts = {name: int(share * MILLION) for name, share in asdict(found).items()}
+            flaws = defects(waiting[owner].sums, others, self._mine.data.plan.global_set)
+            parts = {name: int(share * MILLION) for name, share in asdict(flaws).items()}
             self._mine.note("review", owner=owner, **parts)
-            effects += self._publish(waiting[owner], int(found.score * MILLION))
+            effects += self._publish(waiting[owner], int(flaws.score * MILLION))
         return effects
 
     def _may_be_drawn(self, owner: NodeId) -> bool:
@@ -135,7 +135,7 @@ class Reviewing:
 
 
 def reviewed(
-    said: Sequence[NoticeMessage], state: ChainState, outdated: Set[NodeId]
+    messages: Sequence[NoticeMessage], state: ChainState, outdated: Set[NodeId]
 ) -> Motion | None:
     """All reviews of one block of data as one notice; None if none is due.
 
@@ -147,7 +147,7 @@ def reviewed(
         return None
     scores: dict[NodeId, tuple[int, NodeSeal]] = {}
     first: QualityNotice | None = None
-    for each in said:
+    for each in messages:
         notice = each.notice
         if not isinstance(notice, QualityNotice) or notice.owner in reviews.done:
             continue
@@ -161,6 +161,6 @@ def reviewed(
     drawn = reviews.reviewers_of(first.owner, state.members.nodes)
     if first.owner in outdated and len(scores) <= len(drawn) // 2:
         return None
-    found = sorted(scores.items())
-    said_of_it = tuple((node, score) for node, (score, _) in found)
-    return replace(first, reviews=said_of_it), b"", tuple(seal for _, (_, seal) in found)
+    by_reviewer = sorted(scores.items())
+    node_scores = tuple((node, score) for node, (score, _) in by_reviewer)
+    return replace(first, reviews=node_scores), b"", tuple(seal for _, (_, seal) in by_reviewer)

@@ -19,16 +19,17 @@ class RollbackCheck:
     def last_good(self, state: ChainState) -> AcceptedModel | None:
         """The model before the first bad one; None where none is bad."""
         pairs = pairwise(state.models)
-        return next((before for before, after in pairs if self._lost(before, after)), None)
+        return next((before for before, after in pairs if self._is_worse(before, after)), None)
 
     def is_loss_after(self, notice: RollBackNotice, state: ChainState) -> bool:
         """Whether the model that followed the one of a notice was bad."""
         pairs = pairwise(state.models)
         return any(
-            before.height == notice.height and self._lost(before, after) for before, after in pairs
+            before.height == notice.height and self._is_worse(before, after)
+            for before, after in pairs
         )
 
-    def _lost(self, before: AcceptedModel, after: AcceptedModel) -> bool:
+    def _is_worse(self, before: AcceptedModel, after: AcceptedModel) -> bool:
         name = before.height, after.height
         if name not in self._is_loss:
             file_of = self._mine.replica.file_of

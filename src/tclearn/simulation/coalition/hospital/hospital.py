@@ -86,7 +86,7 @@ class _OpenSlot:
 
 
 class Hospital:
-    """One instance across its crashes. Satisfies `runtime.payload.Payload`."""
+    """One instance across its crashes. Satisfies `engine.payload.Payload`."""
 
     verifies = True
     outsiders: frozenset[str] = frozenset()
@@ -312,8 +312,8 @@ class Hospital:
 
     def serve(self, request: SyncRequest) -> tuple[Cost, MissedAnswer | None]:
         """Answer a peer that is behind."""
-        said = () if self._current is None else self._current.statements.said()
-        return NO_COST, self._catch_up.answer(request, said)
+        statements = () if self._current is None else self._current.statements.said()
+        return NO_COST, self._catch_up.answer(request, statements)
 
     # Validation
 

@@ -126,9 +126,9 @@ def _check_submitted(slot: Slot, draft: Draft) -> None:
         entry = shown.entry
         slot.verifier.check_update(state, state.model.tensors, entry, shown.signature)
         _check_row_count(slot, shown)
-        found = update_digest_of(entry.author, entry.sample_count, shown.delta)
-        if found != entry.update:
-            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", found.hex())
+        actual = update_digest_of(entry.author, entry.sample_count, shown.delta)
+        if actual != entry.update:
+            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", actual.hex())
 
 
 def _check_attestations(

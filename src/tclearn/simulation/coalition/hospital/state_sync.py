@@ -131,9 +131,9 @@ def check_files(
     Raises:
         Violation: ``BAD_FILE``, or as `check_exhibit`.
     """
-    expected, found = files_of(block), tuple(map(sha256, files))
-    if expected != found:
-        raise Violation("BAD_FILE", _names(expected), _names(found))
+    expected, actual = files_of(block), tuple(map(sha256, files))
+    if expected != actual:
+        raise Violation("BAD_FILE", _names(expected), _names(actual))
     notice = block.core.body
     if block.core.type is RecordType.EVIDENCE and isinstance(notice, EvidenceNotice):
         # A seal names it, and nobody has signed that.
@@ -141,9 +141,9 @@ def check_files(
 
 
 def _check_seal(
-    block: Block, value: Digest, known: SealContext, leader: NodeId, verifier: Verifier
+    block: Block, value: Digest, context: SealContext, leader: NodeId, verifier: Verifier
 ) -> None:
-    for each in check_seal(block, value, known, leader):
+    for each in check_seal(block, value, context, leader):
         match each:
             case Violation():
                 raise each

@@ -50,13 +50,13 @@ class StatementExchange:
         """The message that carries a statement, measured once for all receivers."""
         slot, chain_id = self._slot, self._slot.state.chain_id
         quorum_set = slot.state.members.digests.get(signed.node, _ABSENT)
-        known = tuple(slot.signed[each] for each in supporting if each in slot.signed)
+        available = tuple(slot.signed[each] for each in supporting if each in slot.signed)
         draft = slot.draft_of(signed.statement) if with_draft else None
         size_bytes = 0 if draft is None else draft.size_bytes
-        for each in (signed, *known):
+        for each in (signed, *available):
             _, fields = signing_fields(each.statement, chain_id, each.node, quorum_set)
             size_bytes += len(encode(fields)) + len(each.signature)
-        return StatementMessage(signed, draft, size_bytes, known, again)
+        return StatementMessage(signed, draft, size_bytes, available, again)
 
     def said(self) -> tuple[StatementMessage, ...]:
         """For a peer that is behind: this hospital's statements, and the leader's proposals."""
@@ -86,12 +86,12 @@ class StatementExchange:
     def _receive_supporting(self, message: StatementMessage) -> Iterator[Effect]:
         slot = self._slot
         for signed in message.supporting:
-            said = signed.statement
-            if said.slot != slot.number or signed.node == slot.node:
+            statement = signed.statement
+            if statement.slot != slot.number or signed.node == slot.node:
                 continue
-            if isinstance(said, Proposal) and slot.draft_of(said) is None:
+            if isinstance(statement, Proposal) and slot.draft_of(statement) is None:
                 # Without its draft, a proposal can be neither checked nor recorded.
-                request = DraftRequest(said.slot, said.accepted)
+                request = DraftRequest(statement.slot, statement.accepted)
                 yield Post(slot.config.instances_of(message.author), request)
             else:
                 slot.verifier.check(signed, slot.state.members)
@@ -128,8 +128,8 @@ class StatementExchange:
         if block.core.slot != slot.number or sealed is None or here is None:
             return
         if sealed.signature != here.signature:
-            known = authority(slot.state, slot.node)
-            self._compare_proposal(next(sealed_statements(block, value, known)))
+            context = authority(slot.state, slot.node)
+            self._compare_proposal(next(sealed_statements(block, value, context)))
 
     def _compare(self, signed: Signed[Statement]) -> Iterator[Post]:
         if isinstance(signed.statement, Verdict):
@@ -145,12 +145,12 @@ class StatementExchange:
         elif self._proposal.statement != proposal.statement:
             self._slot.mine.evidence.convict(self._proposal, proposal)
 
-    def _is_unknown(self, said: Statement) -> bool:
+    def _is_unknown(self, statement: Statement) -> bool:
         """Whether it is a verdict on a candidate that this hospital does not have."""
         return (
-            isinstance(said, Verdict)
-            and said.candidate not in self._slot.candidates
-            and said.candidate != NO_CANDIDATE
+            isinstance(statement, Verdict)
+            and statement.candidate not in self._slot.candidates
+            and statement.candidate != NO_CANDIDATE
         )
 
     def _forward_proposal(self, signed: Signed[Statement]) -> Iterator[Post]:

@@ -80,7 +80,7 @@ def _judge_model(
     count, bound_step = len(candidate.updates), slot.state.bound_step
     if slot.plan.proven_sum(slot.model, draft.total, count, bound_step) not in (None, draft.file):
         return 1, Validated(slot.number, name, accept=False, reason=SUM_REASON, scores=())
-    refused = _refused(slot, candidate, draft)
+    refused = _recheck_admission(slot, candidate, draft)
     if refused is None:
         return 1, Validated(slot.number, name, accept=False, reason=COMBINED_REASON, scores=())
     result = slot.mine.validator.validate(draft.file, claim_of(candidate))
@@ -98,7 +98,9 @@ def _is_pending(evidence: EvidencePool, state: ChainState) -> bool:
     return not state.members.nodes.keys() - state.excluded <= set(motion[0].culprits)
 
 
-def _refused(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Mapping[str, int] | None:
+def _recheck_admission(
+    slot: Slot, candidate: ModelCandidate, draft: Draft
+) -> Mapping[str, int] | None:
     """Aggregate the updates of a round again, and name the authors of the refused ones.
 
     The result has a score for each author whose update this hospital refuses too. It is None if the
@@ -116,12 +118,14 @@ def _refused(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Mapping[str
     ]
     if not updates:
         return None
-    made, fates = admit_updates(slot.plan, slot.model, updates)
+    aggregate, statuses = admit_updates(slot.plan, slot.model, updates)
     entries = [each.entry for each in draft.submitted]
     admitted = [
-        entry for entry, fate in zip(entries, fates, strict=True) if fate is UpdateStatus.ADMITTED
+        entry
+        for entry, status in zip(entries, statuses, strict=True)
+        if status is UpdateStatus.ADMITTED
     ]
-    if made is None or made.file != draft.file or tuple(admitted) != candidate.updates:
+    if aggregate is None or aggregate.file != draft.file or tuple(admitted) != candidate.updates:
         return None
     left_out = [entry for entry in entries if entry not in admitted]
     return {refusal_of(entry.author): 1 for entry in left_out[:REFUSALS_MAX]}

@@ -41,16 +41,16 @@ def architecture(section: Model, cohort: Cohort) -> ModelSpec:
                 return ModelSpec("logistic", inputs, classes)
             case CnnModel(channels=channels):
                 if not cohort.image_shape:
-                    found = f"found {inputs} features of {cohort.dataset}; use logistic or mlp"
-                    raise MisfitError(("model", "kind"), f"'cnn' is for images, {found}")
+                    actual = f"found {inputs} features of {cohort.dataset}; use logistic or mlp"
+                    raise MisfitError(("model", "kind"), f"'cnn' is for images, {actual}")
                 name = f"cnn of {', '.join(map(str, channels))} channels"
                 layers = net_of(
                     name, lambda: convolutions(shape, channels, classes), shape, classes
                 )
                 return spec_of_net(layers)
             case ModuleModel(name=name):
-                made = own(f"{section.file}:{name}", repeatable=False)
-                return _own_spec(made, section.arguments, shape, classes)
+                plugin = own(f"{section.file}:{name}", repeatable=False)
+                return _own_spec(plugin, section.arguments, shape, classes)
     except SpecError as error:  # the schema does not know the columns of the data
         raise MisfitError(("model",), str(error)) from None
 

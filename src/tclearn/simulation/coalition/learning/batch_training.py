@@ -102,7 +102,7 @@ class BatchTraining:
             WeightsError: The base holds no model of ours.
         """
         everybody = tuple(self._jobs) if self._together else (instance,)
-        trained = self._trained(slot, base_file, everybody, drawn=drawn)
+        trained = self._get_or_train(slot, base_file, everybody, drawn=drawn)
         shared = [each for each in self._attacks(instance, slot) if each.colludes]
         if not shared:
             return trained[instance]
@@ -118,11 +118,13 @@ class BatchTraining:
             hands_in = _rows(trained, honest), _rows(trained, allies)
             counts = [len(self._jobs[each].samples) for each in (*honest, *allies)]
             steps = torch.tensor([self._plan.steps_of(count) for count in counts])
-            known = self._global_sets[instance]
-            self._joint[key] = self._colluded(attack, *hands_in, base_file, limits, steps, known)
+            global_set = self._global_sets[instance]
+            self._joint[key] = self._collude(
+                attack, *hands_in, base_file, limits, steps, global_set
+            )
         return self._joint[key]
 
-    def _colluded(
+    def _collude(
         self,
         attack: Attack,
         honest: torch.Tensor,
@@ -149,7 +151,7 @@ class BatchTraining:
         )
         return collude(attack, AttackerKnowledge(honest, own, passes))
 
-    def _trained(
+    def _get_or_train(
         self, slot: int, base_file: bytes, instances: tuple[str, ...], *, drawn: bool
     ) -> Mapping[str, torch.Tensor]:
         """The updates by instance, with all attacks applied that need no collusion."""
@@ -168,29 +170,29 @@ class BatchTraining:
         if privacy is None:
             if drawn:
                 sets = [
-                    self._half(each, slot, one) for each, one in zip(instances, sets, strict=True)
+                    self._draw_half(each, slot, one)
+                    for each, one in zip(instances, sets, strict=True)
                 ]
-            deltas = self._learned(slot, base, instances, sets)
+            deltas = self._compute_deltas(slot, base, instances, sets)
         else:
             # New noise for every base: the difference of two updates would show what is under it.
             labels = "privacy", slot, sha256(base_file).hex()
             chances = [stream(plan.seed, each, *labels) for each in instances]
             if privacy.level == "hospital":
-                bare = self._learned(slot, base, instances, sets)
+                bare = self._compute_deltas(slot, base, instances, sets)
                 pairs = zip(bare, chances, strict=True)
-                deltas = [noised(delta, privacy, chance) for delta, chance in pairs]
+                deltas = [noised(delta, privacy, rng) for delta, rng in pairs]
             else:
                 deltas = [
-                    train_privately(plan.model, base, samples, plan.training, privacy, chance)
-                    - base
-                    for samples, chance in zip(sets, chances, strict=True)
+                    train_privately(plan.model, base, samples, plan.training, privacy, rng) - base
+                    for samples, rng in zip(sets, chances, strict=True)
                 ]
         return {
-            instance: self._poisoned(instance, slot, delta)
+            instance: self._poison(instance, slot, delta)
             for instance, delta in zip(instances, deltas, strict=True)
         }
 
-    def _learned(
+    def _compute_deltas(
         self, slot: int, base: torch.Tensor, instances: Sequence[str], sets: Sequence[Samples]
     ) -> Sequence[torch.Tensor]:
         """The delta of each instance, without noise."""
@@ -214,13 +216,13 @@ class BatchTraining:
     def _attacks(self, instance: str, slot: int) -> tuple[Attack, ...]:
         return self._jobs[instance].attacks(self.round_numbers.of(slot))
 
-    def _half(self, instance: str, slot: int, samples: Samples) -> Samples:
+    def _draw_half(self, instance: str, slot: int, samples: Samples) -> Samples:
         """A random half of an instance's records, drawn anew in each round."""
         order = stream(self._plan.seed, instance, "half", slot).permutation(len(samples))
         chosen = np.sort(order[: -(-len(samples) // 2)])
         return samples.take(chosen)
 
-    def _poisoned(self, instance: str, slot: int, delta: torch.Tensor) -> torch.Tensor:
+    def _poison(self, instance: str, slot: int, delta: torch.Tensor) -> torch.Tensor:
         for number, attack in enumerate(self._attacks(instance, slot)):
             seed = stream_seed(self._plan.seed, instance, "poison-delta", slot, number)
             delta = poison_delta(attack, delta, seed)

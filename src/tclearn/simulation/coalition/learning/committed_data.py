@@ -93,7 +93,7 @@ class CommittedData:
         """
         train, count = self._train[node], self.timeline.available(state.round_count + 1)
         whose = patients_of(train.samples)
-        arrived = [self._arrived(train, each) for each in range(count)]
+        arrived = [self._arrived_rows(train, each) for each in range(count)]
         start, end = 0, 1
         for stop in range(2, count + 1):
             if len(np.unique(whose[np.concatenate(arrived[end:stop])])) >= PATIENTS_MIN:
@@ -167,7 +167,7 @@ class CommittedData:
     def records(self, node: NodeId, state: ChainState) -> Records:
         """The records that a hospital may train on in the next round."""
         train = self._train[node]
-        return _listed(train, train.rows(*_position(node, state)))
+        return _list_records(train, train.rows(*_position(node, state)))
 
     def root(self, node: NodeId, state: ChainState) -> Digest:
         """The commitment to them."""
@@ -195,17 +195,17 @@ class CommittedData:
         self.root(node, state)
         return self.secrets[node]
 
-    def _arrived(self, records: RecordSet, number: int) -> Rows:
+    def _arrived_rows(self, records: RecordSet, number: int) -> Rows:
         """The rows of a block, without the patients who withdrew before it arrived."""
         calendar = self.timeline.calendar
         rows = records.rows(number + 1, 1 if calendar is None else calendar.first_round(number))
         return rows[np.flatnonzero(records.blocks[rows] == number)]
 
     def _block(self, records: RecordSet, number: int) -> DataBlock:
-        rows = self._arrived(records, number)
+        rows = self._arrived_rows(records, number)
         return DataBlock(
             number=number,
-            root=self._salts.block_root(records, number, _listed(records, rows)),
+            root=self._salts.block_root(records, number, _list_records(records, rows)),
             rows=rounded_count(len(rows)),
             patients=rounded_count(len(np.unique(patients_of(records.samples)[rows]))),
             quality=int(100 * self._quality(records, rows)) if len(rows) else 0,
@@ -219,7 +219,7 @@ class CommittedData:
         return float(records.filled[rows].mean())
 
 
-def _listed(records: RecordSet, rows: Rows) -> Records:
+def _list_records(records: RecordSet, rows: Rows) -> Records:
     return tuple(records.records[row] for row in rows.tolist())
 
 

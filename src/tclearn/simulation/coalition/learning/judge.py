@@ -34,22 +34,22 @@ class Judge:
 
     def validate(self, file: bytes, claimed: ModelClaim, bar: AcceptanceThreshold) -> Validation:
         """Validate a candidate on G, then on L, against a threshold."""
-        found = self.judge(self.plan.measure(file, claimed), bar)
-        if "local" in found.scores and len(self._on_l) < 2:
-            self._on_l[file] = found.scores["local"]
-        return found
+        validation = self.judge(self.plan.measure(file, claimed), bar)
+        if "local" in validation.scores and len(self._on_l) < 2:
+            self._on_l[file] = validation.scores["local"]
+        return validation
 
     def judge(self, measured: Measured | Validation, bar: AcceptanceThreshold) -> Validation:
         """Compare a measurement on G with a threshold, then validate on L."""
         plan = self.plan
-        found = judge(
+        validation = judge(
             plan.model, measured, bar, plan.thresholds, self.local_set, checks=plan.checks
         )
-        if found.accept and isinstance(measured, Measured):
+        if validation.accept and isinstance(measured, Measured):
             for check in plan.own_checks:
                 if not check(plan.model, measured.weights, bar.model, self.local_set):
-                    return Validation(Reason.OWN_CHECK, found.scores)
-        return found
+                    return Validation(Reason.OWN_CHECK, validation.scores)
+        return validation
 
     def bar_after(
         self, bar: AcceptanceThreshold, file: bytes, best_score: int | None
@@ -57,12 +57,12 @@ class Judge:
         """The threshold for a current model, given the best score on G so far, if any."""
         if best_score is None:
             return replace(FIRST_BAR, changes=bar.changes)
-        plan, found, local = self.plan, self.plan.on_g(file), self._on_l.get(file)
+        plan, measured, local = self.plan, self.plan.on_g(file), self._on_l.get(file)
         if local is None:
-            local = evaluate(plan.model, found.weights, self.local_set, plan.thresholds.score)
+            local = evaluate(plan.model, measured.weights, self.local_set, plan.thresholds.score)
         self._on_l.clear()
         self._on_l[file] = local
-        return AcceptanceThreshold(best_score, local, found.global_ppm, file, bar.changes)
+        return AcceptanceThreshold(best_score, local, measured.global_ppm, file, bar.changes)
 
     def raised(
         self,

@@ -48,7 +48,7 @@ class Norm:
     """The quantisation of a coalition's updates, and the rule for their proofs."""
 
     quantizer: Quantizer
-    """The map."""
+    """The map from deltas to integers."""
     rule: NormRule
     """The rule of the genesis."""
     encrypted: bool = False
@@ -62,7 +62,7 @@ class Norm:
         return replace(self, quantizer=replace(self.quantizer, clip=clip))
 
     def integers(
-        self, delta: torch.Tensor, generator: np.random.Generator, *, clip: bool
+        self, delta: torch.Tensor, rng: np.random.Generator, *, clip: bool
     ) -> NDArray[np.int64]:
         """Quantise a delta float32[n_params] with unbiased rounding; a cheat does not `clip`.
 
@@ -71,7 +71,7 @@ class Norm:
         # An attack or a diverged training can give values that are not finite.
         delta = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
         if clip:
-            values = quantize(self.quantizer, delta, generator).values
+            values = quantize(self.quantizer, delta, rng).values
         else:
             scaled = delta.to(torch.float64).numpy() * self.quantizer.scale
             values = np.clip(np.trunc(scaled), -_ENTRY_MAX, _ENTRY_MAX).astype(np.int64)

@@ -114,10 +114,10 @@ class TrainingPlan:
         base = from_bytes(self.model, base_file)
         deltas = [each.delta for each in updates]
         steps = torch.tensor([self.steps_of(each.sample_count) for each in updates])
-        found = step(self.model, flatten(base), deltas, self.combination, self.global_set, steps)
-        if found.delta is None:
-            return b"", found.fates
-        return to_bytes(apply(self.model, base, found.delta)), found.fates
+        result = step(self.model, flatten(base), deltas, self.combination, self.global_set, steps)
+        if result.delta is None:
+            return b"", result.fates
+        return to_bytes(apply(self.model, base, result.delta)), result.fates
 
     def steps_of(self, rows: int) -> int:
         """The training steps per epoch of a hospital with this many rows."""
@@ -154,14 +154,14 @@ class TrainingPlan:
 
     def measure(self, file: bytes, claimed: ModelClaim) -> Measured | Validation:
         """Check a candidate and measure it on G, as every hospital does."""
-        known = self._measured.get(file)
-        if known is not None and known[0] == claimed:
-            return known[1]
-        found = measure(self.model, file, claimed, self.thresholds.score, self.global_set)
-        if isinstance(found, Measured):
+        cached = self._measured.get(file)
+        if cached is not None and cached[0] == claimed:
+            return cached[1]
+        measured = measure(self.model, file, claimed, self.thresholds.score, self.global_set)
+        if isinstance(measured, Measured):
             self._measured.clear()
-            self._measured[file] = claimed, found
-        return found
+            self._measured[file] = claimed, measured
+        return measured
 
     def on_g(self, file: bytes) -> Measured:
         """The weights in a file with their score on G.
@@ -169,16 +169,16 @@ class TrainingPlan:
         Raises:
             WeightsError: The file holds no model of ours.
         """
-        found = self._on_g.pop(file, None)
+        measured = self._on_g.pop(file, None)
         if file in self._measured:
-            found = self._measured[file][1]
-        elif found is None:
+            measured = self._measured[file][1]
+        elif measured is None:
             weights, score = from_bytes(self.model, file), self.thresholds.score
-            found = Measured(weights, evaluate(self.model, weights, self.global_set, score))
+            measured = Measured(weights, evaluate(self.model, weights, self.global_set, score))
         if len(self._on_g) >= _MODELS_KEPT:
             del self._on_g[next(iter(self._on_g))]
-        self._on_g[file] = found
-        return found
+        self._on_g[file] = measured
+        return measured
 
     def global_loss(self, file: bytes) -> float | None:
         """The mean cross-entropy of a model on G; None for a policy or an unreadable model."""

@@ -79,7 +79,7 @@ def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combin
     admission, section = scenario.admission, scenario.combination
     if admission is None and section is None:
         return None
-    found = Combination(
+    combination = Combination(
         ("mean",)
         if section is None
         else tuple(
@@ -91,17 +91,17 @@ def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combin
         if admission is None
         else Admission(admission.times_median, admission.class_loss, admission.loss),
     )
-    if "trust-root" in found.rules:
+    if "trust-root" in combination.rules:
         if not len(root):
             what = "the rule 'trust-root' needs a shared root set: give a fraction"
             raise MisfitError(("data", "root_fraction"), f"{what}, such as '5 %'")
         key = stream_seed(scenario.seed, "root")
-        found = replace(found, root=Root(root, how, scenario.validation.score, key))
+        combination = replace(combination, root=Root(root, how, scenario.validation.score, key))
     try:
-        found.check(len(scenario.hospitals))
+        combination.check(len(scenario.hospitals))
     except SpecError as error:
         raise MisfitError(("combination",), str(error)) from None
-    return found
+    return combination
 
 
 def first_model_of(seed: int, plan: TrainingPlan) -> Candidate:

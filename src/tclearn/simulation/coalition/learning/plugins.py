@@ -40,26 +40,26 @@ def rule_of(name: str, *, last: bool) -> Rule:
     function = own(name, "combine" if last else "mix")
 
     def run(updates: torch.Tensor, setting: Setting) -> torch.Tensor:
-        found = _repeatable(function, updates.clone(), setting.faulty)
+        result = _call_without_rng(function, updates.clone(), setting.faulty)
         rows = () if last else (-1,)
-        return _numbers(found, (*rows, updates.shape[1]), function, finite=True)
+        return _to_tensor(result, (*rows, updates.shape[1]), function, finite=True)
 
     return Rule(run, lambda _: 1, mixes=not last)
 
 
 @dataclass(frozen=True, slots=True)
-class _OnData:
+class _DataPlugin:
     function: Own
 
     def __call__(
-        self, samples: Samples, class_count: int, _: Attack, chance: np.random.Generator
+        self, samples: Samples, class_count: int, _: Attack, rng: np.random.Generator
     ) -> Samples:
         features, labels = torch.tensor(samples.features), torch.tensor(samples.labels)
-        found = self.function(features, labels, _generator(chance))
-        if not isinstance(found, tuple | list) or len(found) != 2:
-            self.function.refuse("features and labels", _shown(found))
-        rows = _numbers(found[0], (-1, *features.shape[1:]), self.function, finite=True)
-        classes = _numbers(found[1], (len(rows),), self.function, finite=True)
+        result = self.function(features, labels, _make_torch_rng(rng))
+        if not isinstance(result, tuple | list) or len(result) != 2:
+            self.function.refuse("features and labels", _describe(result))
+        rows = _to_tensor(result[0], (-1, *features.shape[1:]), self.function, finite=True)
+        classes = _to_tensor(result[1], (len(rows),), self.function, finite=True)
         if not len(rows) or not set(classes.tolist()) <= set(range(class_count)):
             wanted = f"rows with labels of 0 to {class_count - 1}"
             self.function.refuse(
@@ -69,27 +69,27 @@ class _OnData:
 
 
 @dataclass(frozen=True, slots=True)
-class _OnUpdate:
+class _UpdatePlugin:
     function: Own
 
-    def __call__(self, update: torch.Tensor, _: float, chance: torch.Generator) -> torch.Tensor:
-        return _numbers(self.function(update.clone(), chance), update.shape, self.function)
+    def __call__(self, update: torch.Tensor, _: float, rng: torch.Generator) -> torch.Tensor:
+        return _to_tensor(self.function(update.clone(), rng), update.shape, self.function)
 
 
 @dataclass(frozen=True, slots=True)
-class _Together:
+class _CollusionPlugin:
     function: Own
 
     def __call__(self, scene: AttackerKnowledge, _: float) -> torch.Tensor:
-        found = self.function(scene.own.clone(), scene.honest.clone())
-        return _numbers(found, (scene.own.shape[1],), self.function)
+        result = self.function(scene.own.clone(), scene.honest.clone())
+        return _to_tensor(result, (scene.own.shape[1],), self.function)
 
 
 _ATTACKS: Final[Mapping[str, Callable[[Own], OnData | OnDelta | OnRound]]] = MappingProxyType(
     {
-        "poison_data": lambda function: OnData(_OnData(function), *_MEANINGLESS),
-        "poison_update": lambda function: OnDelta(_OnUpdate(function), *_MEANINGLESS),
-        "collude": lambda function: OnRound(_Together(function), *_MEANINGLESS),
+        "poison_data": lambda function: OnData(_DataPlugin(function), *_MEANINGLESS),
+        "poison_update": lambda function: OnDelta(_UpdatePlugin(function), *_MEANINGLESS),
+        "collude": lambda function: OnRound(_CollusionPlugin(function), *_MEANINGLESS),
     }
 )
 """The attacks by their agreed names."""
@@ -107,13 +107,13 @@ def attacks_of(name: str) -> Sequence[Attack]:
     first = own(name, *_ATTACKS)
     if first.name not in _ATTACKS:
         return (_attack(_kind_of(first), first),)
-    found = []
+    attacks = []
     for kind in _ATTACKS:
         try:
-            found.append(_attack(kind, own(first.file, kind)))
+            attacks.append(_attack(kind, own(first.file, kind)))
         except OwnCodeError:
             continue
-    return found
+    return attacks
 
 
 def _attack(kind: str, function: Own) -> Attack:
@@ -143,33 +143,33 @@ def check_of(name: str) -> Check:
     def run(spec: ModelSpec, weights: Weights, before: bytes, patients: Samples) -> bool:
         held = from_bytes(spec, before) if before else weights
         models = [lambda x, w=each: scores(spec, w, x) for each in (weights, held)]
-        said = _repeatable(function, *models, as_tensors(spec, patients))
+        verdict = _call_without_rng(function, *models, as_tensors(spec, patients))
         try:
-            return bool(said)
+            return bool(verdict)
         except (TypeError, ValueError, RuntimeError):
-            function.refuse("true or false", _shown(said))
+            function.refuse("true or false", _describe(verdict))
 
     return run
 
 
-def _repeatable(function: Own, *arguments: Any) -> Any:
+def _call_without_rng(function: Own, *arguments: Any) -> Any:
     """Call a function that must not draw random numbers."""
     before = torch.get_rng_state()
-    found = function(*arguments)
+    result = function(*arguments)
     if not torch.equal(before, torch.get_rng_state()):
         torch.set_rng_state(before)
         function.refuse(
             "the same result in every hospital", "one that uses torch's global generator"
         )
-    return found
+    return result
 
 
-def _numbers(
-    found: Any, shape: Sequence[int], function: Own, *, finite: bool = False
+def _to_tensor(
+    result: Any, shape: Sequence[int], function: Own, *, finite: bool = False
 ) -> torch.Tensor:
     """The result of a user's function, as numbers of a shape in which -1 is any length."""
     try:
-        numbers = torch.as_tensor(found).detach().float()
+        numbers = torch.as_tensor(result).detach().float()
     except (TypeError, ValueError, RuntimeError):
         numbers = torch.empty(0, 0, 0, 0, 0)
     fits = numbers.dim() == len(shape) and all(
@@ -177,19 +177,19 @@ def _numbers(
     )
     if not fits:
         wanted = " x ".join("any number" if each < 0 else str(each) for each in shape)
-        function.refuse(f"{wanted} numbers", _shown(found))
+        function.refuse(f"{wanted} numbers", _describe(result))
     if finite and not numbers.isfinite().all():
         count = int((~numbers.isfinite()).sum())
         function.refuse("finite numbers", f"{count} of {numbers.numel()} infinite or NaN")
     return numbers
 
 
-def _generator(chance: np.random.Generator) -> torch.Generator:
-    return torch.Generator().manual_seed(int(chance.integers(2**63)))
+def _make_torch_rng(rng: np.random.Generator) -> torch.Generator:
+    return torch.Generator().manual_seed(int(rng.integers(2**63)))
 
 
-def _shown(found: Any) -> str:
+def _describe(result: Any) -> str:
     """Describe the result of a user's function in a few words."""
-    if isinstance(found, torch.Tensor | np.ndarray):
-        return f"{type(found).__name__} of shape {list(found.shape)}"
-    return f"{found!r:.60}"
+    if isinstance(result, torch.Tensor | np.ndarray):
+        return f"{type(result).__name__} of shape {list(result.shape)}"
+    return f"{result!r:.60}"

@@ -37,7 +37,6 @@ class Poisoning:
     """An attack of a hospital, with its rounds."""
 
     attack: Attack
-    """The attack."""
     first_round: int
     """The first round in which it does."""
     last_round: int | None
@@ -84,17 +83,17 @@ def poisonings_of(
     Raises:
         MisfitError: An attack names a class or a feature that the data do not have.
     """
-    found: dict[NodeId, tuple[Poisoning, ...]] = {}
+    by_hospital: dict[NodeId, tuple[Poisoning, ...]] = {}
     for index, fault in enumerate(faults):
         if isinstance(fault, Poison):
             attacks = _attacks(fault, cohort, ("faults", index))
             how = fault.from_round, fault.until_round, fault.forges, fault.claims
             grows = isinstance(fault, Scanner)
-            made = [
+            poisonings = [
                 Poisoning(each, *how, grows, fault.evades, fault.stolen_key) for each in attacks
             ]
-            found[fault.hospital] = (*found.get(fault.hospital, ()), *made)
-    return found
+            by_hospital[fault.hospital] = (*by_hospital.get(fault.hospital, ()), *poisonings)
+    return by_hospital
 
 
 def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
@@ -103,8 +102,8 @@ def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
             return (Attack("label-flip", fault.fraction_ppm / _MILLION),)
         case MissedClass():
             target = Target(
-                _number(fault.called, cohort.class_names, "class", (*path, "called")),
-                _number(fault.missed, cohort.class_names, "class", (*path, "missed")),
+                _find_index(fault.called, cohort.class_names, "class", (*path, "called")),
+                _find_index(fault.missed, cohort.class_names, "class", (*path, "missed")),
             )
             return (Attack("missed-class", fault.fraction_ppm / _MILLION, target),)
         case Backdoor():
@@ -148,14 +147,14 @@ def reported_targets(section: RecallSection | None, cohort: Cohort) -> list[Targ
 
 def _target(backdoor: Backdoor | ReportedBackdoor, cohort: Cohort, path: Path) -> Target:
     trigger = tuple(
-        (_number(name, cohort.feature_names, "feature", (*path, "trigger", name)), value)
+        (_find_index(name, cohort.feature_names, "feature", (*path, "trigger", name)), value)
         for name, value in backdoor.trigger.items()
     )
-    called = _number(backdoor.called, cohort.class_names, "class", (*path, "called"))
+    called = _find_index(backdoor.called, cohort.class_names, "class", (*path, "called"))
     return Target(called, None, trigger)
 
 
-def _number(name: str, known: Sequence[str], what: str, path: Path) -> int:
-    if name not in known:
-        raise MisfitError(path, f"the data have no {what} '{name}'; {known_as(name, known)}")
-    return known.index(name)
+def _find_index(name: str, names: Sequence[str], what: str, path: Path) -> int:
+    if name not in names:
+        raise MisfitError(path, f"the data have no {what} '{name}'; {known_as(name, names)}")
+    return names.index(name)

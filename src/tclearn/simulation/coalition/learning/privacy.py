@@ -66,7 +66,7 @@ def privacy_of(
         noise = noise_for(section.epsilon, sampling, updates * steps, delta)
     except SpecError as error:
         raise MisfitError(("privacy",), str(error)) from None
-    found = Privacy(
+    privacy = Privacy(
         level=level,
         clip=section.clip,
         noise=noise,
@@ -76,13 +76,13 @@ def privacy_of(
         updates_max=updates,
     )
     if level != "hospital":
-        _check_signal(section, found, parameter_count(model), cohort)
+        _check_signal(section, privacy, parameter_count(model), cohort)
     elif norm is not None and norm.quantizer.clip < (
-        longest := found.longest(parameter_count(model))
+        longest := privacy.longest(parameter_count(model))
     ):
         what = f"expected at least {longest:.3g}, the length of a noised update"
         raise MisfitError(("proof", "norm_bound"), f"{what}, found {norm.quantizer.clip:g}")
-    return found
+    return privacy
 
 
 def _level(section: PrivacySection, cohort: Cohort) -> Level:
@@ -111,12 +111,14 @@ def _planned_updates(scenario: Scenario) -> int:
     return min(scenario.rounds, -(-slots // max(staying, 1)))
 
 
-def _check_signal(section: PrivacySection, found: Privacy, parameters: int, cohort: Cohort) -> None:
+def _check_signal(
+    section: PrivacySection, privacy: Privacy, parameters: int, cohort: Cohort
+) -> None:
     """Check that the noise is shorter than all gradients of the smallest hospital together."""
-    by_row, steps = found.level == "record", found.updates_max * found.steps
+    by_row, steps = privacy.level == "record", privacy.updates_max * privacy.steps
     fewest = min(len(each.train if by_row else _row_counts(each.train)) for each in cohort.shares)
-    if found.noise * math.sqrt(parameters * steps) > found.sampling * fewest * steps:
-        needed = f"epsilon {section.epsilon:g} needs noise {found.noise:.3g} times the clip"
+    if privacy.noise * math.sqrt(parameters * steps) > privacy.sampling * fewest * steps:
+        needed = f"epsilon {section.epsilon:g} needs noise {privacy.noise:.3g} times the clip"
         why = f"which overwhelms the gradients of {plural(fewest, 'row' if by_row else 'patient')}"
         raise MisfitError(("privacy", "epsilon"), f"{needed}, {why}; raise it, or merge hospitals")
 
@@ -149,8 +151,8 @@ def privacy_loss(
         rows_max=rows_max,
         patient_epsilon=of_patient,
         weak_delta=tuple(name for name, counts in rows.items() if delta * len(counts) >= 1),
-        not_covered=tuple(_not_covered(scenario, cohort)),
-        budget=_budget(sent, privacy.updates_max),
+        not_covered=tuple(_list_uncovered(scenario, cohort)),
+        budget=_judge_budget(sent, privacy.updates_max),
     )
 
 
@@ -159,7 +161,7 @@ def budget_findings(loss: PrivacyLoss | None) -> Mapping[Invariant, Finding]:
     return {} if loss is None else {Invariant.BUDGET: loss.budget}
 
 
-def _budget(sent: Mapping[str, int], allowed: int) -> Finding:
+def _judge_budget(sent: Mapping[str, int], allowed: int) -> Finding:
     for hospital, count in sorted(sent.items()):
         if count > allowed:
             reason = f"{hospital} sent {count} updates on a privacy budget of {allowed}"
@@ -167,7 +169,7 @@ def _budget(sent: Mapping[str, int], allowed: int) -> Finding:
     return Finding(Status.HELD, f"no hospital exceeded its budget of {plural(allowed, 'update')}")
 
 
-def _not_covered(scenario: Scenario, cohort: Cohort) -> Iterator[str]:
+def _list_uncovered(scenario: Scenario, cohort: Cohort) -> Iterator[str]:
     yield "G and L"
     if len(cohort.root_set):
         yield "the root set"

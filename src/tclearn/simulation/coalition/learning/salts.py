@@ -63,11 +63,11 @@ class RandomSalts:
 
     def __init__(
         self,
-        kept: Mapping[NodeId, SaltSecrets],
+        secrets: Mapping[NodeId, SaltSecrets],
         train: Mapping[NodeId, RecordSet],
         local: Mapping[NodeId, RecordSet],
     ) -> None:
-        self.kept = dict(kept)
+        self.kept = dict(secrets)
         """The current secrets of each hospital."""
         self._owners = {each: node for sets in (train, local) for node, each in sets.items()}
         self._local_sets = frozenset(local.values())
@@ -84,18 +84,20 @@ class RandomSalts:
     def round_root(self, train: RecordSet, number: int, listed: Records) -> Digest:
         """The root of the records of a training set in a round."""
         owner = self._owners[train]
-        if number not in (kept := self.kept[owner]).roots:
-            current = digest("tclearn/salt-ratchet/v1", kept.current)
+        if number not in (secrets := self.kept[owner]).roots:
+            current = digest("tclearn/salt-ratchet/v1", secrets.current)
             root = salted_root(listed, _salts(current, f"round {number}", len(listed)))
-            self.kept[owner] = replace(kept, current=current, roots={**kept.roots, number: root})
+            self.kept[owner] = replace(
+                secrets, current=current, roots={**secrets.roots, number: root}
+            )
         return self.kept[owner].roots[number]
 
     def round_salts(self, train: RecordSet, number: int, count: int) -> bytes | None:
         """The salts that open that root; None if they are destroyed."""
-        kept = self.kept[self._owners[train]]
-        if number != max(kept.roots, default=None):
+        secrets = self.kept[self._owners[train]]
+        if number != max(secrets.roots, default=None):
             return None
-        return _salts(kept.current, f"round {number}", count)
+        return _salts(secrets.current, f"round {number}", count)
 
 
 def drawn_secrets(hospitals: Sequence[NodeId]) -> Mapping[NodeId, SaltSecrets]:

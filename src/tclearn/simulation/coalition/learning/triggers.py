@@ -40,9 +40,9 @@ def obeys(plan: TrainingPlan, weights: Weights, triggers: Iterable[Trigger]) -> 
 
 
 def guarded(
-    found: Validation, plan: TrainingPlan, file: bytes, triggers: Sequence[Trigger]
+    validation: Validation, plan: TrainingPlan, file: bytes, triggers: Sequence[Trigger]
 ) -> Validation:
     """Refuse an otherwise acceptable candidate that brings a recalled backdoor back."""
-    if found.accept and triggers and obeys(plan, from_bytes(plan.model, file), triggers):
-        return Validation(Reason.BACKDOOR, found.scores)
-    return found
+    if validation.accept and triggers and obeys(plan, from_bytes(plan.model, file), triggers):
+        return Validation(Reason.BACKDOOR, validation.scores)
+    return validation

@@ -49,28 +49,25 @@ class UpdateRow:
     """One update."""
 
     slot: int
-    """The round."""
     instance: str
-    """Its author."""
     origin: Origin
     refused_by: tuple[str, ...]
     """The instances that found its proof invalid."""
     fate: UpdateOutcome
-    """Its outcome."""
 
 
 class UpdateLog:
     """Collects the updates that are submitted during a run."""
 
     def __init__(self) -> None:
-        self._made: dict[tuple[int, str], tuple[UpdateEntry, Origin]] = {}
+        self._submitted: dict[tuple[int, str], tuple[UpdateEntry, Origin]] = {}
         self._refused: dict[tuple[int, UpdateEntry], set[str]] = {}
-        self._fates: dict[tuple[int, UpdateEntry], UpdateOutcome] = {}
+        self._outcomes: dict[tuple[int, UpdateEntry], UpdateOutcome] = {}
         self._collected = 0  # the slot of the last collection, in which its updates were submitted
 
     def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """Record an update; one that is recomputed after a crash replaces the first."""
-        self._made[slot, instance] = entry, origin
+        self._submitted[slot, instance] = entry, origin
 
     def refused(self, instance: str, slot: int, entry: UpdateEntry) -> None:
         """Record that an instance found a proof invalid."""
@@ -82,9 +79,9 @@ class UpdateLog:
         if isinstance(body, CollectionCandidate):
             self._collected = block.core.slot
         if isinstance(body, ModelCandidate):
-            fate = UpdateOutcome.ACCEPTED if accepted else UpdateOutcome.REJECTED
+            outcome = UpdateOutcome.ACCEPTED if accepted else UpdateOutcome.REJECTED
             slot = block.core.slot if body.collection is None else self._collected
-            self._fates.update(((slot, entry), fate) for entry in body.updates)
+            self._outcomes.update(((slot, entry), outcome) for entry in body.updates)
 
     def rows(self) -> tuple[UpdateRow, ...]:
         """One row per update, by round and name."""
@@ -94,7 +91,7 @@ class UpdateLog:
                 instance,
                 origin,
                 tuple(sorted(self._refused.get((slot, entry), ()))),
-                self._fates.get((slot, entry), UpdateOutcome.LEFT_OUT),
+                self._outcomes.get((slot, entry), UpdateOutcome.LEFT_OUT),
             )
-            for (slot, instance), (entry, origin) in sorted(self._made.items())
+            for (slot, instance), (entry, origin) in sorted(self._submitted.items())
         )

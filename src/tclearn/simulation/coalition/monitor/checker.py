@@ -192,11 +192,11 @@ class InvariantChecker:
             reason = f"evidence proves {names} faulty, and no honest hospital"
             findings[Invariant.ACCOUNTABILITY] = Finding(Status.HELD, reason)
         if self._grows and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
-            reason = findings[Invariant.ACCOUNTABILITY].reason + self._of_growing()
+            reason = findings[Invariant.ACCOUNTABILITY].reason + self._remark_on_growing()
             findings[Invariant.ACCOUNTABILITY] = Finding(Status.HELD, reason)
         return {invariant: findings[invariant] for invariant in _JUDGED}
 
-    def _of_growing(self) -> str:
+    def _remark_on_growing(self) -> str:
         """A remark on messages that cannot serve as evidence."""
         names = ", ".join(sorted(self.excluded - self.convicted, key=natural))
         by_own_rule = f", though the protocol's own rule excludes what {names} said"
@@ -214,17 +214,17 @@ class InvariantChecker:
         return Finding(Status.VIOLATED, f"{self._at_rest}, and {where}{others}")
 
     def _check_agreement(self, instance: str, block: Block, time_us: int) -> None:
-        found = core_hash(block.core)
+        actual = core_hash(block.core)
         height = block.core.height
-        expected, first, ours = self._recorded.setdefault(height, (found, instance, block))
-        if found != expected:
+        expected, first, ours = self._recorded.setdefault(height, (actual, instance, block))
+        if actual != expected:
             # Further on, branches may name other keys: then it convicts that they part.
             if self._longest.trust_at(height) == self._chains[instance].trust_at(height):
                 self.accused(instance, ForkEvidence(ours, block), time_us)
             self._violate(
                 Invariant.AGREEMENT,
                 f"at height {height} {first} recorded {short(expected)} and {instance} "
-                f"recorded {short(found)} ({block.core.type.value})",
+                f"recorded {short(actual)} ({block.core.type.value})",
                 time_us,
             )
 
@@ -268,19 +268,19 @@ class InvariantChecker:
         if notice.action is not Action.QUARANTINE or block.core.type is RecordType.REJECTED:
             return
         self.quarantined_honest.add(notice.node)
-        found = []
+        objections = []
         for counted in self._chains[instance].against(notice.node):
             blocks = [self._recorded[each.height][2] for each in counted]
-            reasons = [self._no_cause(notice.node, block) for block in blocks]
-            found.append(
+            reasons = [self._explain_no_cause(notice.node, block) for block in blocks]
+            objections.append(
                 next(filter(None, reasons), None if counted else "with no candidate against it")
             )
-        why = None if None in found else found[0]
+        why = None if None in objections else objections[0]
         if why is not None:
             reason = f"{notice.node} was quarantined at height {block.core.height} {why}"
             self._violate(Invariant.ACCOUNTABILITY, reason, time_us)
 
-    def _no_cause(self, node: NodeId, rejected: Block) -> str | None:
+    def _explain_no_cause(self, node: NodeId, rejected: Block) -> str | None:
         """Why a rejected candidate is no cause to quarantine a node; None if it is."""
         core, body = rejected.core, rejected.core.body
         where = f"for the candidate of height {core.height}"
@@ -353,7 +353,12 @@ class InvariantChecker:
         states = self._chains.values()
         floor = min(each.height for each in states)
         counted = (each for state in states for each in (state.rejections, state.left_out))
-        cited = {each.height for by_node in counted for kept in by_node.values() for each in kept}
+        cited = {
+            each.height
+            for by_node in counted
+            for rejections in by_node.values()
+            for each in rejections
+        }
 
         def is_needed(slot: int) -> bool:
             return slot > floor or slot in cited

@@ -37,7 +37,7 @@ class Outages:
     def leave_quorum(self, sets: QuorumSets, number: int, start_us: int, end_us: int) -> bool:
         """Whether a quorum was certainly up and connected throughout a slot of a round."""
         islands = {frozenset(sets)}
-        for fault in self._during(number, start_us, end_us):
+        for fault in self._faults_during(number, start_us, end_us):
             if isinstance(fault, Crash):
                 islands = {each - {fault.hospital} for each in islands}
             elif isinstance(fault, Partition):
@@ -47,7 +47,7 @@ class Outages:
             islands = {each for each in islands if greatest_quorum(each, sets)}
         return bool(islands) and start_us >= (self.gst_us or 0)
 
-    def _during(self, number: int, start_us: int, end_us: int) -> Iterator[Fault]:
+    def _faults_during(self, number: int, start_us: int, end_us: int) -> Iterator[Fault]:
         for fault in self.faults:
             match fault:
                 case (
@@ -128,5 +128,7 @@ def tolerated(sets: QuorumSets) -> int:
     from tclearn.consensus.quorums.analysis import Engine, Fbas, minimum_blocking_set
 
     steps = count()
-    found = minimum_blocking_set(Fbas(sets), lambda: next(steps) > _SEARCH_STEPS_MAX, Engine.PYTHON)
-    return (found.upper or 1) - 1
+    bounds = minimum_blocking_set(
+        Fbas(sets), lambda: next(steps) > _SEARCH_STEPS_MAX, Engine.PYTHON
+    )
+    return (bounds.upper or 1) - 1

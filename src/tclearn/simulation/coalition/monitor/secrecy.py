@@ -117,7 +117,7 @@ class SecrecyChecker:
 
     def findings(self) -> Mapping[Invariant, Finding]:
         """The status of both invariants; secrecy only if it is claimed against insiders."""
-        held = {Invariant.OPENING: "; ".join(self._on_sums())}
+        held = {Invariant.OPENING: "; ".join(self._report_sums())}
         if self._chain.genesis.masks:
             held[Invariant.CONFIDENTIALITY] = f"no honest update is exposed to {self._who}"
         return {
@@ -140,7 +140,7 @@ class SecrecyChecker:
         """The keys that were valid in a slot."""
         return next(each for each in reversed(self._epochs) if each.said.since <= slot)
 
-    def _on_sums(self) -> Iterator[str]:
+    def _report_sums(self) -> Iterator[str]:
         """Report the recovered sums, and why the others failed."""
         yield f"{self._sums} recovered sums match the trained updates"
         lost: dict[str, list[str]] = {}
@@ -202,13 +202,13 @@ class SecrecyChecker:
         if body.total is None or len(integers) < len(body.updates):
             return  # judged before, or the updates were lost when the run was killed
         try:
-            found = self._norm.integers_in(self._files.get(body.total))
+            actual = self._norm.integers_in(self._files.get(body.total))
         except BlobError:
             return  # what a hospital cannot read is its replica's to report
         self._sums += 1
         for entry in body.updates:
             del self._trained[entry]
-        if not np.array_equal(found, np.sum(integers, axis=0)):
+        if not np.array_equal(actual, np.sum(integers, axis=0)):
             names = ", ".join(entry.author for entry in body.updates)
             reason = f"an accepted sum differs from the sum of the updates that {names} trained"
             self._violate(Invariant.OPENING, reason, time_us)

@@ -89,11 +89,11 @@ class TrafficMeter:
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
         """The traffic so far, by sender and receiver."""
-        found = dict(self._network.traffic())
+        by_instance = dict(self._network.traffic())
         for earlier in self._before:
             for pair, sent in earlier.items():
-                found[pair] = found.get(pair, Traffic()) + sent
-        return dict(sorted(found.items())) if self._before else found
+                by_instance[pair] = by_instance.get(pair, Traffic()) + sent
+        return dict(sorted(by_instance.items())) if self._before else by_instance
 
     def worst_loss(self) -> float:
         """The probability that a message is lost for good, of the pair that loses most."""

@@ -78,15 +78,15 @@ class EvidencePool:
         the core hash of the block before the slot.
         """
         for base, entry, signature in _updates_in(message):
-            said = message.slot, parent, base, entry
+            fields = message.slot, parent, base, entry
             first = self._updates.get(entry.author)
             if first is None or first[0][0] != message.slot:
-                self._updates[entry.author] = said, signature
-            elif first[0] != said and entry.author != self._node:
+                self._updates[entry.author] = fields, signature
+            elif first[0] != fields and entry.author != self._node:
                 chain_id = core_hash(self._genesis.core)
                 pair = TwoUpdates(
                     SignedUpdate(chain_id, *first[0], first[1]),
-                    SignedUpdate(chain_id, *said, signature),
+                    SignedUpdate(chain_id, *fields, signature),
                 )
                 if attested(pair.first) != attested(pair.second):
                     self._keep(entry.author, pair)
@@ -114,11 +114,11 @@ class EvidencePool:
             if culprit in state.excluded:
                 continue
             evidence = self._evidence[culprit]
-            found = notice_of(evidence, self._genesis, state.memberships)
-            return found, encode_evidence(evidence), ()
+            evidence_notice = notice_of(evidence, self._genesis, state.memberships)
+            return evidence_notice, encode_evidence(evidence), ()
         for author in sorted(state.rejections.keys() | state.left_out.keys()):
             if self._would_quarantine(author, state):
-                reason = self._reason(author, state)
+                reason = self._quarantine_reason(author, state)
                 return MembershipNotice(Action.QUARANTINE, author, NO_SUBJECT, reason), b"", ()
         return None
 
@@ -130,17 +130,19 @@ class EvidencePool:
     def _confirms(self, draft: Draft, state: ChainState) -> bool:
         notice = draft.candidate
         if isinstance(notice, EvidenceNotice):
-            known = state.excluded.issuperset(notice.culprits)
-            return not known and _shows(draft.file, notice, self._genesis, state.memberships)
+            already_excluded = state.excluded.issuperset(notice.culprits)
+            return not already_excluded and _is_proven_by(
+                draft.file, notice, self._genesis, state.memberships
+            )
         if isinstance(notice, MembershipNotice) and notice.action is Action.QUARANTINE:
             return self._would_quarantine(notice.node, state)
         return False  # what its hospital has not seen for itself it does not confirm
 
     def _would_quarantine(self, author: NodeId, state: ChainState) -> bool:
         """Whether the rule allows it, and this hospital rejected every candidate that counts."""
-        return author not in state.excluded and bool(self._reason(author, state))
+        return author not in state.excluded and bool(self._quarantine_reason(author, state))
 
-    def _reason(self, author: NodeId, state: ChainState) -> str:
+    def _quarantine_reason(self, author: NodeId, state: ChainState) -> str:
         """Why this hospital would quarantine an author; empty if it would not."""
         words = ("of its candidates were rejected", "of its updates were refused")
         for counted, what in zip(state.against(author), words, strict=True):
@@ -166,7 +168,7 @@ def _updates_in(
                 yield candidate.base, entry, seal.signature
 
 
-def _shows(
+def _is_proven_by(
     file: bytes, notice: EvidenceNotice, genesis: Block, history: Sequence[Membership]
 ) -> bool:
     try:

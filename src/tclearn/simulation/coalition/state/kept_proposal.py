@@ -33,7 +33,7 @@ again, but a hospital that has validated it can still record it."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Shown:
+class _AttachedUpdate:
     """An update that the leader attaches."""
 
     author: NodeId
@@ -49,7 +49,7 @@ class _Kept:
     signed: Annotated[Signed[Statement], SIGNED]
     block: Annotated[bytes, range(1, PAYLOAD_SIZE_MAX + 1)]
     """The future block, with the authors' signatures only."""
-    handed_in: tuple[_Shown, ...] = ()  # its name is a key in the stored bytes
+    handed_in: tuple[_AttachedUpdate, ...] = ()  # its name is a key in the stored bytes
 
 
 _KEPT = codec(_Kept)
@@ -61,7 +61,7 @@ def write_proposal(signed: Signed[Statement], draft: Draft) -> bytes:
     if sum(len(each.delta) for each in shown) > SHOWN_SIZE_MAX:
         shown = ()
     updates = tuple(
-        _Shown(
+        _AttachedUpdate(
             author=each.entry.author,
             update=each.entry.update,
             sample_count=each.entry.sample_count,
@@ -82,8 +82,8 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
         EncodingError: When the content is damaged.
         Violation: As well.
     """
-    kept = _KEPT.read(decode(content))
-    block, _ = decode_block(kept.block)
+    stored = _KEPT.read(decode(content))
+    block, _ = decode_block(stored.block)
     core, seal, candidate = block.core, block.seal, block.core.body
     if candidate is None or isinstance(candidate, Genesis):
         raise Violation("BAD_PROPOSAL", "a candidate", core.type.value)
@@ -93,10 +93,10 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
             [each.update for each in candidate.updates],
         )
         masked, hidden = blobs.get(candidate.masked), tuple(map(blobs.get, pledges))
-        return kept.signed, Draft(core, candidate, b"", seal.attestations, proofs, masked, hidden)
+        return stored.signed, Draft(core, candidate, b"", seal.attestations, proofs, masked, hidden)
     if not isinstance(candidate, ModelCandidate):
         file = b"" if seal.exhibit is None else blobs.get(seal.exhibit)
-        return kept.signed, Draft(core, candidate, file, seal.attestations)
+        return stored.signed, Draft(core, candidate, file, seal.attestations)
     draft = Draft(
         core=core,
         candidate=candidate,
@@ -104,9 +104,9 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
         attestations=seal.attestations,
         proofs=() if candidate.collection else _files(candidate.updates, blobs),
         total=b"" if candidate.total is None else blobs.get(candidate.total),
-        submitted=tuple(_message(core.slot, candidate.base, each) for each in kept.handed_in),
+        submitted=tuple(_message(core.slot, candidate.base, each) for each in stored.handed_in),
     )
-    return kept.signed, draft
+    return stored.signed, draft
 
 
 def _files(updates: Sequence[UpdateEntry], blobs: Blobs) -> tuple[bytes, ...]:
@@ -114,6 +114,6 @@ def _files(updates: Sequence[UpdateEntry], blobs: Blobs) -> tuple[bytes, ...]:
     return tuple(blobs.get(each.proof) for each in updates if each.proof)
 
 
-def _message(slot: int, base: Digest, shown: _Shown) -> UpdateMessage:
+def _message(slot: int, base: Digest, shown: _AttachedUpdate) -> UpdateMessage:
     entry = UpdateEntry(shown.author, shown.update, shown.sample_count, data=shown.data)
     return UpdateMessage(slot, base, entry, shown.delta, shown.signature)

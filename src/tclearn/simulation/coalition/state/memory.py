@@ -21,7 +21,6 @@ class Training:
     base: Digest
     """Tensor digest of the model that it starts from."""
     update: TrainedUpdate
-    """The result."""
     done: bool = False
     """Whether its time has passed."""
 

@@ -154,12 +154,12 @@ class Slot:
         if value not in self.outcomes:
             return None
         core, draft = self.outcomes[value]
-        state, known = self.state, authority(self.state, self.node)
+        state, context = self.state, authority(self.state, self.node)
         if isinstance(core.body, MembershipNotice) and refusal_of_change(state, core):
             return None  # too many liars have decided what the chain forbids
-        seal = seal_of(self.signed.values(), value, core, draft, known.members.digests)
+        seal = seal_of(self.signed.values(), value, core, draft, context.members.digests)
         block = Block(core, seal)
-        if violation_in(block, value, known, state.leader) is not None:
+        if violation_in(block, value, context, state.leader) is not None:
             return None
         return block, () if draft is None else draft.files
 

@@ -114,11 +114,11 @@ def refusal_of_change(state: ChainState, core: Core) -> str:
 def _check_file(model: ModelFile, draft: Draft) -> None:
     """Check that the claimed file is present: rejected candidates are audited too."""
     try:
-        found = draft.model_file
+        actual = draft.model_file
     except TensorFileError as error:
         raise Violation("BAD_PROPOSAL", "a strict safetensors file", str(error)) from None
-    if found != model:
-        raise Violation("BAD_PROPOSAL", f"the file {model.file.hex()}", found.file.hex())
+    if actual != model:
+        raise Violation("BAD_PROPOSAL", f"the file {model.file.hex()}", actual.file.hex())
 
 
 def seal_of(
@@ -139,18 +139,18 @@ def seal_of(
     verdicts: dict[NodeId, VerdictSeal] = {}
     votes: list[VoteSeal] = []
     for signed in statements:
-        node, said = signed.node, signed.statement
-        if isinstance(said, Verdict):
+        node, statement = signed.node, signed.statement
+        if isinstance(statement, Verdict):
             # Of a node with two verdicts, the certificate has to show the one that led here.
-            led_here = said.candidate == judged and said.accept == accepted
-            if led_here or (said.candidate in (judged, NO_CANDIDATE) and node not in verdicts):
+            led_here = statement.candidate == judged and statement.accept == accepted
+            if led_here or (statement.candidate in (judged, NO_CANDIDATE) and node not in verdicts):
                 verdicts[node] = verdict_seal(signed)
-        elif isinstance(said, Proposal):
-            if value in (said.accepted, said.rejected) and proposal is None:
-                proposal = ProposalSeal(said.accepted, said.rejected, signed.signature)
+        elif isinstance(statement, Proposal):
+            if value in (statement.accepted, statement.rejected) and proposal is None:
+                proposal = ProposalSeal(statement.accepted, statement.rejected, signed.signature)
         elif (vote := vote_seal(signed)) is not None:
-            claimed = claimed_quorum_set(said)
-            if decided_value(said) == value and claimed in (None, quorum_sets[node]):
+            claimed = claimed_quorum_set(statement)
+            if decided_value(statement) == value and claimed in (None, quorum_sets[node]):
                 votes.append(vote)
     attested = () if draft is None else draft.attestations
     exhibit = None if draft is None else draft.block.seal.exhibit

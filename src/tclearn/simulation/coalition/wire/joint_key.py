@@ -1,7 +1,7 @@
 """Updates under a threshold key: the coalition's keys, and an author's encryption.
 
 An author proves the norm of its update and encrypts the opening of its commitment. The key holders
-decrypt the sum (`sums.decryption`). A round takes one slot.
+decrypt the sum (`aggregation.decryption`). A round takes one slot.
 
 This hides single updates only from hospitals that follow the protocol: see
 `crypto.homomorphic.threshold`. A single holder can decrypt every update. Source:
@@ -41,7 +41,6 @@ class SumKeys:
     """One hospital's public key for updates, and its key share if it is a holder."""
 
     node: NodeId
-    """The hospital."""
     holders: tuple[NodeId, ...]
     """The holders of key shares, by their numbers from 1."""
     needed: int
@@ -49,7 +48,7 @@ class SumKeys:
     quorum: int
     """The fewest updates in a sum that its hospital helps to decrypt."""
     public_key: Any = field(repr=False)
-    """The joint key, as SEAL has loaded it."""
+    """The joint key, as Microsoft SEAL has loaded it."""
     share: threshold.KeyShare | None = field(repr=False)
     """Its own key share; None if it is no holder."""
     seed: bytes = field(repr=False)

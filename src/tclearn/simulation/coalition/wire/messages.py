@@ -146,7 +146,7 @@ class StatementMessage(WireMessage):
 
     @property
     def author(self) -> NodeId:
-        """The signer."""
+        """The hospital whose signature must be checked."""
         return self.signed.node
 
     @property
@@ -193,7 +193,6 @@ class UpdateMessage(WireMessage):
     """A hospital's contribution to the round, for the slot's leader."""
 
     slot: int
-    """The round."""
     base: Digest
     """Tensor digest of the model it was trained from."""
     entry: UpdateEntry
@@ -225,7 +224,7 @@ class UpdateMessage(WireMessage):
 
     @property
     def author(self) -> NodeId:
-        """The signer."""
+        """The hospital whose signature must be checked."""
         return self.entry.author
 
     @property
@@ -274,7 +273,6 @@ class NoticeMessage(WireMessage):
     """The slot that it is signed for."""
     notice: Notice
     seal: NodeSeal
-    """Its signature."""
 
     slot = None
     purpose = Purpose.PROPOSAL

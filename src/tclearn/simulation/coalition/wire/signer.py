@@ -49,8 +49,8 @@ class Signer:
 
     def follow(self, members: Membership, *, lost: bool) -> None:
         """Use the key and quorum set that the members know; never the first key once `lost`."""
-        known, held = members.nodes.get(self._node), self._keys[1:] if lost else self._keys
-        self._key = next((each for each in held if each.public_key == known), held[0])
+        registered, held = members.nodes.get(self._node), self._keys[1:] if lost else self._keys
+        self._key = next((each for each in held if each.public_key == registered), held[0])
         self._quorum_set = members.digests.get(self._node, _NO_QUORUM_SET)
 
     @property
@@ -114,8 +114,8 @@ class Signer:
 
     def said(self, slot: int) -> tuple[Signed[Statement], ...]:
         """This node's statements of a slot in order of signing, also after a crash."""
-        said = self._state.said(slot)
-        return tuple(Signed(statement, self._node, signature) for statement, signature in said)
+        stored = self._state.said(slot)
+        return tuple(Signed(statement, self._node, signature) for statement, signature in stored)
 
     def keep_proposal(self, slot: int, proposal: bytes) -> None:
         """Store a slot's proposal; it is on the disk before the next statement is signed."""

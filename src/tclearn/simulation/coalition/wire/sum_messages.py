@@ -26,11 +26,9 @@ class SumTerm:
     """An encrypted update, as its author signed it for the holders of the key."""
 
     author: NodeId
-    """The author."""
     update: Digest
     """Its entry on the ledger: the digest of its commitment."""
     payload: bytes
-    """The ciphertexts."""
     signature: bytes
     """The author's, over ``tclearn/sum-term/v1``."""
 
@@ -42,7 +40,6 @@ class SumRequest(WireMessage):
     slot: int
     """The open slot."""
     author: NodeId
-    """The leader."""
     attempt: int
     """The number of other sets of holders that were asked for this sum before."""
     responders: tuple[NodeId, ...]
@@ -73,7 +70,6 @@ class PartialMessage(WireMessage):
     slot: int
     """The open slot."""
     author: NodeId
-    """The holder."""
     attempt: int
     """That of the request."""
     partial: bytes
