@@ -68,6 +68,7 @@ MOVED: Final = {
     "scenarios.coalition": "simulation.coalition",
     "scenarios.coalition.conclusion": "simulation.coalition.collect_results",
     "scenarios.coalition.founding": "simulation.coalition.bootstrap",
+    "scenarios.coalition.governance.unlearning": "simulation.coalition.governance.notices",
     "scenarios.coalition.hospital.catching_up": "simulation.coalition.hospital.state_sync",
     "scenarios.coalition.hospital.contributing": "simulation.coalition.hospital.training_round",
     "scenarios.coalition.hospital.judgement": "simulation.coalition.hospital.validation",

@@ -47,7 +47,6 @@ from .experts import Experts
 from .recalls import RecallDesk
 from .reviewing import reviewed
 from .rollback_check import RollbackCheck
-from .unlearning import unlearning_request
 
 OPPOSED: Final = "opposed"
 """Reason of a verdict on a notice that this hospital votes against."""
@@ -273,7 +272,7 @@ class NoticePool:
                 notice = MembershipNotice(Action.WITHDRAW, node, subject, reason)
                 return replace(notice, remaining=count)
             case planned.Unlearn():
-                return unlearning_request(asked, self._mine)
+                return _request_unlearning(asked, self._mine)
             case planned.RollBack():
                 good = self._past.last_good(state)
                 if good is None:
@@ -329,3 +328,18 @@ def _announced_keys(
             keys = (*first, *coalition.later_keys.get(each.hospital, ()))
             announced[each.hospital] = tuple(key.public_key for key in keys)
     return announced
+
+
+def _request_unlearning(asked: planned.Unlearn, mine: Incarnation) -> RollBackNotice | None:
+    """Ask to go back to the last model without withdrawn patients; None if this one has none.
+
+    The other hospitals cannot check that anybody has withdrawn. They take the request on trust; the
+    chain only requires a model from just before one of the author's blocks.
+    """
+    data = mine.shared.coalition.data
+    if data is None or mine.node not in mine.replica.state.members.nodes:
+        return None
+    model = data.before_withdrawn(mine.node, mine.replica.state, asked.from_round)
+    if model is None:
+        return None
+    return RollBackNotice(mine.node, model.height, model.model.tensors, UNLEARNING)
