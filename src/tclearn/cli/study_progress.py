@@ -20,7 +20,7 @@ class StudyProgress(Progress):
     def __init__(self, plan: StudyPlan, progress: Bar) -> None:
         self._progress = progress
         self._done_of: dict[int, float] = {}
-        self._expected = {each.number: _expected(plan, each) for each in plan.families}
+        self._expected = {each.number: _count_expected(plan, each) for each in plan.families}
         total = sum(self._expected.values())
         self._task = progress.add_task("starting", total=total)
         self._results = 0
@@ -33,7 +33,7 @@ class StudyProgress(Progress):
         self._replications += count
         family = int(cell.id.partition("-")[0])
         before = self._done_of.get(family, 0.0)
-        after = min(before + count * _weight(cell), self._expected[family])
+        after = min(before + count * _weigh(cell), self._expected[family])
         self._done_of[family] = after
         self._progress.update(
             self._task, advance=after - before, description=f"{self._replications} replications"
@@ -54,7 +54,7 @@ class StudyProgress(Progress):
             before = self._done_of.get(family.number, 0.0)
             self._progress.update(self._task, advance=self._expected[family.number] - before)
             self._done_of[family.number] = self._expected[family.number]
-            self._say(named(family.axes), _found(source))
+            self._say(named(family.axes), _describe_search(source))
 
     def _say(self, where: str, what: str) -> None:
         self._results += 1
@@ -62,12 +62,12 @@ class StudyProgress(Progress):
             self._progress.tell(f"{where}: {what}" if where else what)
 
 
-def _found(search: Search | SafetyThresholdSearch) -> str:
+def _describe_search(search: Search | SafetyThresholdSearch) -> str:
     counts = search.family.counts or ()
     if isinstance(search, Search) and search.undecided:
         return "undecided within the replication limit"
-    held = [counts[index] for index, found in search.known.items() if found == "held"]
-    broken = [counts[index] for index, found in search.known.items() if found == "broken"]
+    held = [counts[index] for index, decision in search.known.items() if decision == "held"]
+    broken = [counts[index] for index, decision in search.known.items() if decision == "broken"]
     question = search.family.question
     of = question.of
     # Whether the runs suffice for termination is decided in the summary.
@@ -79,12 +79,12 @@ def _found(search: Search | SafetyThresholdSearch) -> str:
     return f"{of} {holds} with {max(held)} faulty, breaks with {min(broken)}"
 
 
-def _weight(cell: Cell) -> float:
+def _weigh(cell: Cell) -> float:
     """The relative cost of a replication: about one message per pair of hospitals."""
     return float(len(cell.task.scenario.hospitals) ** 2)
 
 
-def _expected(plan: StudyPlan, family: Family) -> float:
+def _count_expected(plan: StudyPlan, family: Family) -> float:
     """The estimated cost of a family."""
     rule = rule_of(family)
     counts = family.counts or (0,)

@@ -130,6 +130,7 @@ MOVED: Final = {
     "scenarios.studies.combining": "studies.grid",
     "scenarios.studies.coordinate": "studies.scheduler",
     "scenarios.studies.facts": "studies.results_schema",
+    "scenarios.studies.faulty_checks": "studies.grid",
     "scenarios.system": "osutil",
     "scenarios.system.collector": "osutil.gc_tuning",
     "scenarios.text": "formatting",

@@ -107,7 +107,7 @@ def chosen_by(
         chart = make(where)
         if chart is not None:
             words = tuple(map(value_words, point))
-            charts.append((words, replace(chart, key=_key(key, words, len(charts)))))
+            charts.append((words, replace(chart, key=_make_key(key, words, len(charts)))))
     if not charts:
         return
     if len(charts) == 1:
@@ -121,18 +121,18 @@ def chosen_by(
         yield Absent(f"{left_out} more figures", "see the table of cells for their numbers")
 
 
-def _key(key: str, words: Sequence[str], number: int) -> str:
+def _make_key(key: str, words: Sequence[str], number: int) -> str:
     """A file name: the content, and a number that keeps it unique."""
     plain = [re.sub(r"[^a-z0-9.]+", "-", word.lower()).strip("-.") for word in words]
     joined = "-".join(filter(None, plain))[:80]
     return f"{key}-{number + 1:02d}-{joined}" if joined else key
 
 
-def found_at(found: Sequence[_Entry], where: Where) -> list[_Entry]:
+def found_at(entries: Sequence[_Entry], where: Where) -> list[_Entry]:
     """The entries at a point; values match only if they have the same type."""
     return [
         each
-        for each in found
+        for each in entries
         if all(
             each.axes.get(name) == value
             and isinstance(each.axes.get(name), bool) == isinstance(value, bool)

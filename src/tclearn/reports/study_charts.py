@@ -42,31 +42,35 @@ def rate_parts(results: StudyFacts) -> Iterator[Part]:
     others = [each for each in axes if each[0] != FAULTY]
     lines = lines_axis(others, FAULTY)
     yield from chosen_by(
-        "rates", others, (FAULTY, lines), lambda where: _rates(results, cells, where, lines)
+        "rates", others, (FAULTY, lines), lambda where: _draw_rates(results, cells, where, lines)
     )
 
 
-def _rates(
+def _draw_rates(
     results: StudyFacts, cells: Sequence[CellResult], where: Where, lines: str | None
 ) -> Chart | None:
     drawn: list[Line] = []
     share = all(_size(each) for each in cells)
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        found = sorted(found_at(cells, point), key=lambda each: position(each, FAULTY))
-        found = [each for each in found if each.estimate.value is not None]
-        if not found:
+        on_line = sorted(found_at(cells, point), key=lambda each: position(each, FAULTY))
+        on_line = [each for each in on_line if each.estimate.value is not None]
+        if not on_line:
             continue
         name = line_name(lines, value) or "measured"
-        places = tuple(_share(each) if share else position(each, FAULTY) for each in found)
-        drawn.append(_measured(name, places, found, Scale(1.0, ChartAxis("")), number))
+        places = tuple(_share(each) if share else position(each, FAULTY) for each in on_line)
+        drawn.append(_draw_measured(name, places, on_line, Scale(1.0, ChartAxis("")), number))
         # A deterministic prediction would be hidden under the measurement, so it is drawn as a
         # step.
-        steps = _theory_step(results, point, share, number, drawn) if _is_sure(found) else []
-        drawn += steps or _theory_of(places, found, number, drawn)
+        steps = (
+            _draw_theory_step(results, point, share, number, drawn)
+            if _is_deterministic(on_line)
+            else []
+        )
+        drawn += steps or _draw_theory(places, on_line, number, drawn)
     if not drawn:
         return None
-    of = results.question.of or found_measure(cells, where)
+    of = results.question.of or _find_measure(cells, where)
     return LineChart(
         "rates",
         titled(f"How often {of} holds", where, results),
@@ -81,16 +85,16 @@ def _rates(
     )
 
 
-def found_measure(cells: Sequence[CellResult], where: Where) -> str:
+def _find_measure(cells: Sequence[CellResult], where: Where) -> str:
     """The measure of the cells at a point."""
-    found = found_at(cells, where)
-    return found[0].estimate.of if found else "it"
+    matching = found_at(cells, where)
+    return matching[0].estimate.of if matching else "it"
 
 
-def _measured(
-    name: str, places: Sequence[float], found: Sequence[CellResult], scale: Scale, number: int
+def _draw_measured(
+    name: str, places: Sequence[float], cells: Sequence[CellResult], scale: Scale, number: int
 ) -> Line:
-    estimates = [each.estimate for each in found]
+    estimates = [each.estimate for each in cells]
     return Line(
         name,
         tuple(places),
@@ -98,45 +102,45 @@ def _measured(
         series(number),
         low=tuple(scale.of(each.low) for each in estimates),
         high=tuple(scale.of(each.high) for each in estimates),
-        notes=tuple(_estimate_note(name, each) for each in found),
+        notes=tuple(_describe_estimate(name, each) for each in cells),
     )
 
 
-def _estimate_note(name: str, cell: CellResult) -> str:
+def _describe_estimate(name: str, cell: CellResult) -> str:
     estimate = cell.estimate
     axes = ", ".join(f"{axis} {value_words(value)}" for axis, value in cell.axes.items())
-    ends = f"{_short(estimate.low)} to {_short(estimate.high)}"
+    ends = f"{_format_short(estimate.low)} to {_format_short(estimate.high)}"
     theory = estimate.theory
-    said = "" if theory is None else f"\ntheory {_short(theory)}"
-    value = f"{name}: {_short(estimate.value)} ({ends})"
-    return f"{value}\n{axes}\n{cell.replications} replications{said}"
+    prediction = "" if theory is None else f"\ntheory {_format_short(theory)}"
+    value = f"{name}: {_format_short(estimate.value)} ({ends})"
+    return f"{value}\n{axes}\n{cell.replications} replications{prediction}"
 
 
-def _short(value: float | None) -> str:
+def _format_short(value: float | None) -> str:
     return "none" if value is None else f"{value:.4g}"
 
 
-def _is_sure(found: Sequence[CellResult]) -> bool:
+def _is_deterministic(cells: Sequence[CellResult]) -> bool:
     """Whether every prediction of theory is deterministic."""
-    return all(each.estimate.theory in (None, 0, 1) for each in found)
+    return all(each.estimate.theory in (None, 0, 1) for each in cells)
 
 
-def _theory_of(
-    places: Sequence[float], found: Sequence[CellResult], number: int, drawn: Sequence[Line]
+def _draw_theory(
+    places: Sequence[float], cells: Sequence[CellResult], number: int, drawn: Sequence[Line]
 ) -> list[Line]:
     """The rates that theory predicts, if any."""
-    known = [
+    predictions = [
         (place, each.estimate.theory)
-        for place, each in zip(places, found, strict=True)
+        for place, each in zip(places, cells, strict=True)
         if each.estimate.theory is not None
     ]
-    if not known:
+    if not predictions:
         return []
-    x, y = zip(*known, strict=True)
+    x, y = zip(*predictions, strict=True)
     return [Line(theory_name(drawn), x, y, series(number), "theory")]
 
 
-def _theory_step(
+def _draw_theory_step(
     results: StudyFacts, where: Where, share: bool, number: int, drawn: Sequence[Line]
 ) -> list[Line]:
     """A line at the predicted threshold, between the last tolerated number and the next."""
@@ -174,7 +178,10 @@ def estimate_parts(results: StudyFacts) -> Iterator[Part]:
         return
     lines = lines_axis(axes, along)
     yield from chosen_by(
-        "estimates", axes, (along, lines), lambda where: _estimates(results, where, along, lines)
+        "estimates",
+        axes,
+        (along, lines),
+        lambda where: _draw_estimates(results, where, along, lines),
     )
 
 
@@ -182,40 +189,42 @@ def other_parts(results: StudyFacts) -> Iterator[Part]:
     """Every other measure along the same axis, for the reader to choose."""
     axes = axes_of(results)
     along = along_axis(axes)
-    seen = {measure: seen_by(results, measure) for measure in other_measures(results)}
-    if along is None or not seen or results.thresholds:
+    by_measure = {measure: seen_by(results, measure) for measure in other_measures(results)}
+    if along is None or not by_measure or results.thresholds:
         return
     lines = lines_axis(axes, along)
-    chosen = [("measure", list[Value](seen)), *axes]
+    chosen = [("measure", list[Value](by_measure)), *axes]
 
     def draw(where: Where) -> Chart | None:
         rest = {name: value for name, value in where.items() if name != "measure"}
-        return _estimates(seen[str(where["measure"])], rest, along, lines)
+        return _draw_estimates(by_measure[str(where["measure"])], rest, along, lines)
 
     yield from chosen_by("measures", chosen, (along, lines), draw)
 
 
-def _estimates(results: StudyFacts, where: Where, along: str, lines: str | None) -> Chart | None:
+def _draw_estimates(
+    results: StudyFacts, where: Where, along: str, lines: str | None
+) -> Chart | None:
     if not all(map(is_number, values_of(results, along))):
-        return _estimate_bars(results, where, along, lines)
+        return _draw_estimate_bars(results, where, along, lines)
     drawn: list[Line] = []
     scale = None
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        found = [each for each in found_at(results.cells, point) if each.estimate.value is not None]
-        if not found:
+        cells = [each for each in found_at(results.cells, point) if each.estimate.value is not None]
+        if not cells:
             continue
-        scale = scale or scale_of(found[0].estimate.of, results.question.kind)
-        places = [position(each, along) for each in found]
+        scale = scale or scale_of(cells[0].estimate.of, results.question.kind)
+        places = [position(each, along) for each in cells]
         name = line_name(lines, value) or "measured"
-        drawn.append(_measured(name, places, found, scale, number))
-        drawn += _theory_of(places, found, number, drawn)
+        drawn.append(_draw_measured(name, places, cells, scale, number))
+        drawn += _draw_theory(places, cells, number, drawn)
     if scale is None:
         return None
     return LineChart(
         "estimates",
-        titled(_asked(results), where, results),
-        _about(results),
+        titled(_describe_question(results), where, results),
+        _describe_intervals(results),
         ChartAxis(along, whole=_are_counts(results, along)),
         scale.axis,
         tuple(drawn),
@@ -227,7 +236,7 @@ def _are_counts(results: StudyFacts, along: str) -> bool:
     return all(isinstance(each, int) and each < _COUNT_MAX for each in values_of(results, along))
 
 
-def _estimate_bars(
+def _draw_estimate_bars(
     results: StudyFacts, where: Where, along: str, lines: str | None
 ) -> Chart | None:
     """The estimates as bars, for an axis of unordered names."""
@@ -237,28 +246,28 @@ def _estimate_bars(
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
         by_place = {value_words(each.axes[along]): each for each in found_at(results.cells, point)}
-        found = [by_place.get(value_words(each)) for each in categories]
-        known = [each.estimate for each in found if each is not None]
-        if not known:
+        cells = [by_place.get(value_words(each)) for each in categories]
+        estimates = [each.estimate for each in cells if each is not None]
+        if not estimates:
             continue
-        scale = scale or scale_of(known[0].of, results.question.kind)
+        scale = scale or scale_of(estimates[0].of, results.question.kind)
         name = line_name(lines, value) or "measured"
         drawn.append(
             Bars(
                 name,
-                tuple(None if each is None else scale.of(each.estimate.value) for each in found),
+                tuple(None if each is None else scale.of(each.estimate.value) for each in cells),
                 series(number),
-                tuple("" if each is None else _estimate_note(name, each) for each in found),
-                tuple(None if each is None else scale.of(each.estimate.low) for each in found),
-                tuple(None if each is None else scale.of(each.estimate.high) for each in found),
+                tuple("" if each is None else _describe_estimate(name, each) for each in cells),
+                tuple(None if each is None else scale.of(each.estimate.low) for each in cells),
+                tuple(None if each is None else scale.of(each.estimate.high) for each in cells),
             )
         )
     if scale is None:
         return None
     return BarChart(
         "estimates",
-        titled(_asked(results), where, results),
-        _about(results),
+        titled(_describe_question(results), where, results),
+        _describe_intervals(results),
         ChartAxis(along),
         scale.axis,
         tuple(map(value_words, categories)),
@@ -267,13 +276,13 @@ def _estimate_bars(
     )
 
 
-def _about(results: StudyFacts) -> str:
+def _describe_intervals(results: StudyFacts) -> str:
     question = results.question
     meaning = meaning_of(question.of)
     return f"{meaning}Intervals have {percent_of_one(question.confidence, 0)} confidence."
 
 
-def _asked(results: StudyFacts) -> str:
+def _describe_question(results: StudyFacts) -> str:
     question = results.question
     of = words_of(question.of)
     match question.kind:
@@ -299,19 +308,19 @@ def heat_map_parts(results: StudyFacts) -> Iterator[Part]:
     along = FAULTY if FAULTY in several else along
     down = next(name for name in several if name != along)
     yield from chosen_by(
-        "heat", axes, (along, down), lambda where: _heat_map(results, where, along, down)
+        "heat", axes, (along, down), lambda where: _draw_heat_map(results, where, along, down)
     )
 
 
-def _heat_map(results: StudyFacts, where: Where, along: str, down: str) -> Chart | None:
-    found = found_at(results.cells, where)
-    if not found:
+def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> Chart | None:
+    matching = found_at(results.cells, where)
+    if not matching:
         return None
-    scale = scale_of(found[0].estimate.of, results.question.kind)
+    scale = scale_of(matching[0].estimate.of, results.question.kind)
     columns, rows = values_of(results, along), values_of(results, down)
     by_point = {
         (value_words(each.axes.get(down)), value_words(each.axes.get(along))): each
-        for each in found
+        for each in matching
     }
     values: list[tuple[float | None, ...]] = []
     notes: list[tuple[str, ...]] = []
@@ -319,7 +328,7 @@ def _heat_map(results: StudyFacts, where: Where, along: str, down: str) -> Chart
     for row in rows:
         cells = [by_point.get((value_words(row), value_words(column))) for column in columns]
         values.append(tuple(scale.of(c.estimate.value) if c else None for c in cells))
-        notes.append(tuple(_estimate_note(value_words(row), c) if c else "" for c in cells))
+        notes.append(tuple(_describe_estimate(value_words(row), c) if c else "" for c in cells))
         marks.append(tuple(scale.words(c.estimate.value) if c else "" for c in cells))
     unit = (
         ChartAxis(scale.axis.title, scale.axis.low, min(scale.axis.high or 1.0, 1.0))
@@ -329,7 +338,7 @@ def _heat_map(results: StudyFacts, where: Where, along: str, down: str) -> Chart
     unit = ChartAxis(unit.title, unit.low, unit.high, percent=scale.axis.percent)
     return HeatMap(
         "heat",
-        titled(_asked(results), where, results),
+        titled(_describe_question(results), where, results),
         "The same estimates over two axes.",
         ChartAxis(along),
         ChartAxis(down),

@@ -16,7 +16,6 @@ class Scale:
     factor: float
     """The factor applied to each value."""
     axis: ChartAxis
-    """The axis."""
 
     def of(self, value: float | None) -> float | None:
         """A value on the axis."""
@@ -32,11 +31,11 @@ class Scale:
 
 def scale_of(measure: str | None, kind: str) -> Scale:
     """The scale of a measure, by the kind of question."""
-    known = MEASURES.get(measure or "")
+    definition = MEASURES.get(measure or "")
     name = words_of(measure)
-    if kind in ("rate", "threshold") or (known is not None and known.kind == "status"):
+    if kind in ("rate", "threshold") or (definition is not None and definition.kind == "status"):
         return Scale(1.0, ChartAxis(f"rate of {name}", 0.0, 1.02, percent=True))
-    match "" if known is None else known.unit:
+    match "" if definition is None else definition.unit:
         case "us":
             return Scale(1e-3, ChartAxis(f"{name}, milliseconds"))
         case "ppm":
@@ -49,15 +48,17 @@ def scale_of(measure: str | None, kind: str) -> Scale:
 
 def words_of(measure: str | None) -> str:
     """The name of a measure without its unit, which is shown elsewhere."""
-    known = MEASURES.get(measure or "")
-    unit = "" if known is None else known.unit
+    definition = MEASURES.get(measure or "")
+    unit = "" if definition is None else definition.unit
     return (measure or "the measure").removesuffix(f"_{unit}").replace("_", " ")
 
 
 def meaning_of(measure: str | None) -> str:
     """The definition of a measure, as a sentence with a trailing space; empty if unknown."""
-    known = MEASURES.get(measure or "")
-    return "" if known is None else f"{known.meaning[:1].upper()}{known.meaning[1:]}. "
+    definition = MEASURES.get(measure or "")
+    return (
+        "" if definition is None else f"{definition.meaning[:1].upper()}{definition.meaning[1:]}. "
+    )
 
 
 def other_measures(results: StudyFacts) -> list[str]:

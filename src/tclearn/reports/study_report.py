@@ -32,7 +32,7 @@ def study_page(study: StudyResults) -> Page:
             "expectations",
             "Expectations",
             "The expectations of the study's author, compared with the results.",
-            (_expectations(results),),
+            (_tabulate_expectations(results),),
         )
     ]
     if results.thresholds:
@@ -42,7 +42,7 @@ def study_page(study: StudyResults) -> Page:
                 "Thresholds",
                 "The greatest number of faulty hospitals with which the property still holds, as "
                 "measured and as predicted by theory.",
-                (*threshold_parts(results), _thresholds(results)),
+                (*threshold_parts(results), _tabulate_thresholds(results)),
             )
         )
     curves = tuple(rate_parts(results))
@@ -61,21 +61,23 @@ def study_page(study: StudyResults) -> Page:
         words = "Further measures: means with confidence intervals, and rates."
         sections.append(PageSection("measures", "Other measures", words, others))
     sections.append(
-        PageSection("cells", "Cells", "All points of the parameter grid.", (_cells(results),))
+        PageSection(
+            "cells", "Cells", "All points of the parameter grid.", (_tabulate_cells(results),)
+        )
     )
     return Page(
         "tclearn · report of a study",
         results.study,
         results.description,
         "",
-        _verdict(results),
-        tuple(_facts(results)),
+        _make_verdict(results),
+        tuple(_list_facts(results)),
         tuple(sections),
-        tuple(_repeat(study)),
+        tuple(_read_provenance(study)),
     )
 
 
-def _verdict(results: StudyFacts) -> Verdict:
+def _make_verdict(results: StudyFacts) -> Verdict:
     expected = results.expectations
     met = sum(each.met for each in expected)
     if not expected:
@@ -91,7 +93,7 @@ def _verdict(results: StudyFacts) -> Verdict:
     return Verdict("bad", "Not as expected", f"{count}: {'; '.join(failed)}.")
 
 
-def _facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
+def _list_facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
     question = results.question
     of = question.of
     yield "question", f"{question.kind} of {words_of(of)}" if of else question.kind
@@ -105,7 +107,7 @@ def _facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
     yield "seed", or_dash(results.seed)
 
 
-def _repeat(study: StudyResults) -> Iterator[tuple[str, str]]:
+def _read_provenance(study: StudyResults) -> Iterator[tuple[str, str]]:
     """The provenance in ``study.json``, as far as it can be read."""
     try:
         summary = read_json(study.path / SUMMARY_FILE) or {}
@@ -119,7 +121,7 @@ def _repeat(study: StudyResults) -> Iterator[tuple[str, str]]:
         yield "versions", ", ".join(f"{name} {each}" for name, each in environment.items())
 
 
-def _expectations(results: StudyFacts) -> Part:
+def _tabulate_expectations(results: StudyFacts) -> Part:
     rows = tuple(
         (
             Span("undecided")
@@ -137,14 +139,14 @@ def _expectations(results: StudyFacts) -> Part:
     return Table(("", "expected", "found"), rows, key="expectations")
 
 
-def _thresholds(results: StudyFacts) -> Part:
+def _tabulate_thresholds(results: StudyFacts) -> Part:
     """The table of the terminal, with the details that a page has room for."""
     table = threshold_table(results)
     rows = [
         (
             *row,
             Span(or_dash(each.located), number=True),
-            Span(_share(each.located_fraction), number=True),
+            Span(_format_share(each.located_fraction), number=True),
             Span(str(each.replications), number=True),
             each.provisional or each.note,
         )
@@ -154,11 +156,11 @@ def _thresholds(results: StudyFacts) -> Part:
     return Table(columns, rows, key="thresholds", title="Every threshold", filtered=len(rows) > 12)
 
 
-def _share(value: float | None) -> str:
+def _format_share(value: float | None) -> str:
     return "-" if value is None else percent_of_one(value)
 
 
-def _cells(results: StudyFacts) -> Part:
+def _tabulate_cells(results: StudyFacts) -> Part:
     count, kind = len(results.cells), results.question.kind
     if not count:
         return Absent("Cells", "none is done")

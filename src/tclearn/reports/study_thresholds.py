@@ -44,24 +44,24 @@ def _draw_thresholds(results: StudyThresholds) -> Iterator[Part]:
         )
         used = (HOSPITALS, lines)
         yield from chosen_by(
-            "thresholds", axes, used, lambda where: _threshold_lines(results, where, lines)
+            "thresholds", axes, used, lambda where: _draw_lines(results, where, lines)
         )
     else:
-        chart = _threshold_bars(results)
+        chart = _draw_bars(results)
         if chart is not None:
             yield chart
 
 
-def _threshold_lines(results: StudyThresholds, where: Where, lines: str | None) -> Chart | None:
+def _draw_lines(results: StudyThresholds, where: Where, lines: str | None) -> Chart | None:
     drawn: list[Line] = []
     count = len(values_of(results, lines))
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        found = sorted(
+        thresholds = sorted(
             found_at(results.thresholds, point), key=lambda each: position(each, HOSPITALS)
         )
-        located = [each for each in found if each.located is not None]
-        theory = [each for each in found if each.theory is not None]
+        located = [each for each in thresholds if each.located is not None]
+        theory = [each for each in thresholds if each.theory is not None]
         name = line_name(lines, value) or "located"
         drawn.append(
             Line(
@@ -70,7 +70,7 @@ def _threshold_lines(results: StudyThresholds, where: Where, lines: str | None) 
                 tuple((each.located or 0) / position(each, HOSPITALS) for each in located),
                 series(number),
                 "points",
-                notes=tuple(_threshold_note(each, name) for each in located),
+                notes=tuple(_describe_threshold(each, name) for each in located),
                 size=1 + 0.5 * (count - 1 - number),
             )
         )
@@ -99,22 +99,21 @@ def _threshold_lines(results: StudyThresholds, where: Where, lines: str | None) 
     )
 
 
-def _threshold_note(found: ThresholdResult, name: str) -> str:
-    size = found.axes.get(HOSPITALS, "")
-    theory = "no prediction" if found.theory is None else f"theory: {found.theory}"
-    confidence = (
-        f"{percent_of_one(found.confidence, 0)} confidence, {found.replications} replications"
-    )
-    held = found.provisional or f"holds with {found.located}, not with more"
-    return f"{name}, {size} hospitals\n{held}\n{theory}\n{confidence}"
+def _describe_threshold(threshold: ThresholdResult, name: str) -> str:
+    size = threshold.axes.get(HOSPITALS, "")
+    theory = "no prediction" if threshold.theory is None else f"theory: {threshold.theory}"
+    confidence = f"{percent_of_one(threshold.confidence, 0)} confidence"
+    evidence = f"{confidence}, {threshold.replications} replications"
+    held = threshold.provisional or f"holds with {threshold.located}, not with more"
+    return f"{name}, {size} hospitals\n{held}\n{theory}\n{evidence}"
 
 
-def _threshold_bars(results: StudyThresholds) -> Chart | None:
-    found = results.thresholds
+def _draw_bars(results: StudyThresholds) -> Chart | None:
+    thresholds = results.thresholds
     several = [name for name, values in axes_of(results) if len(values) > 1 and name != FAULTY]
     names = tuple(
         ", ".join(value_words(each.axes.get(name)) for name in several) or results.study
-        for each in found
+        for each in thresholds
     )
     return BarChart(
         "thresholds",
@@ -124,8 +123,8 @@ def _threshold_bars(results: StudyThresholds) -> Chart | None:
         ChartAxis("greatest tolerated number", whole=True),
         names,
         (
-            Bars("located", tuple(each.located for each in found), "series-1"),
-            Bars("theory", tuple(each.theory for each in found), "faint"),
+            Bars("located", tuple(each.located for each in thresholds), "series-1"),
+            Bars("theory", tuple(each.theory for each in thresholds), "faint"),
         ),
         lying=True,
     )

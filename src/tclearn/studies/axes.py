@@ -38,7 +38,7 @@ class Point:
     """One value of an axis."""
 
     label: Label
-    """Its name."""
+    """The value as results and messages show it."""
     settings: tuple[Setting, ...]
     """The keys that it sets."""
 
@@ -67,11 +67,11 @@ def axes_of(sweep: Mapping[str, Any], written: Mapping[str, Any] | None = None) 
     """
     named = sweep if written is None else written
     return tuple(
-        Axis(name, tuple(_points(name, points, named[name]))) for name, points in sweep.items()
+        Axis(name, tuple(_list_points(name, points, named[name]))) for name, points in sweep.items()
     )
 
 
-def _points(
+def _list_points(
     axis: str, points: Mapping[str, Any] | Sequence[Any], written: Mapping[str, Any] | Sequence[Any]
 ) -> Iterator[Point]:
     if isinstance(points, Mapping):
@@ -101,24 +101,24 @@ def count_of(axes: Sequence[Axis]) -> int:
 
 def named(axes: Mapping[str, Label]) -> str:
     """Name a cell in a message."""
-    return ", ".join(f"{axis}={_shown(value)}" for axis, value in axes.items())
+    return ", ".join(f"{axis}={_format_label(value)}" for axis, value in axes.items())
 
 
-def _shown(value: Any) -> str:
+def _format_label(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
 def matches(axes: Mapping[str, Any], where: Mapping[str, Any]) -> bool:
     """Whether a cell is one of those that are meant."""
     return all(
-        _same(axes.get(axis), wanted)
+        _is_same(axes.get(axis), wanted)
         if not isinstance(wanted, tuple)
-        else any(_same(axes.get(axis), each) for each in wanted)
+        else any(_is_same(axes.get(axis), each) for each in wanted)
         for axis, wanted in where.items()
     )
 
 
-def _same(value: object, wanted: object) -> bool:
+def _is_same(value: object, wanted: object) -> bool:
     return value == wanted and isinstance(value, bool) == isinstance(wanted, bool)
 
 

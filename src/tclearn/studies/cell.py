@@ -57,7 +57,7 @@ def replications(task: Task, first: int, count: int) -> BatchResult:
     for index, (seed, row) in enumerate(rows(task, first, count), first):
         try:
             lines.append(encoded({"replication": index, "seed": seed, **row}))
-        except ValueError as error:  # a number that is none
+        except ValueError as error:  # NaN or infinity
             error.add_note(f"replication {index} of seed {seed}")
             raise
     return BatchResult(tuple(lines), versions(task.fidelity))
@@ -121,8 +121,8 @@ def scenario_of(task: Task, seed: int) -> Scenario:
         chosen = place_groups(task.faulty, scenario, task.by, task.placement, seed)
     else:
         chosen = place(task.faulty, scenario, task.placement, purpose_of(task.fault), seed)
-    said = filled(task.fault, chosen, these=task.chance is not None or task.by is not None)
-    faults = (*scenario.faults, *_FAULTS.validate_python(tuple(said)))
+    added_faults = filled(task.fault, chosen, these=task.chance is not None or task.by is not None)
+    faults = (*scenario.faults, *_FAULTS.validate_python(tuple(added_faults)))
     scenario = scenario.model_copy(update={"faults": faults})
     return scenario if task.corruption is None else gradually(scenario, task.corruption)
 

@@ -140,13 +140,13 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
     """Check that each entry expects something, and what its question can answer."""
     for index, expected in enumerate(expect):
         path: YamlPath = ("expect", index)
-        told = [key for key in _CELL_KEYS if getattr(expected, key) not in (None, {})]
+        cell_keys = [key for key in _CELL_KEYS if getattr(expected, key) not in (None, {})]
         if expected.thresholds is not None:
             if question != "threshold":
                 asked = f"the question is for a {question}"
                 yield (*path, "thresholds"), f"requires a threshold question; {asked}"
-            if told:
-                yield (*path, told[0]), "cannot be used next to 'thresholds'; move it inside"
+            if cell_keys:
+                yield (*path, cell_keys[0]), "cannot be used next to 'thresholds'; move it inside"
             if isinstance(expected.thresholds, ThresholdClaim):
                 yield from _breaks_in_claim((*path, "thresholds"), expected.thresholds)
         elif expected.rates is not None:
@@ -155,12 +155,12 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
         elif expected.means is not None:
             if question != "mean":
                 yield (*path, "means"), f"applies to means, found a {question}"
-        elif not set(told) & set(_COMPARISONS):
+        elif not set(cell_keys) & set(_COMPARISONS):
             yield (
                 path,
                 f"expects nothing; give 'thresholds', 'rates' or one of {', '.join(_COMPARISONS)}",
             )
-        elif expected.by is not None and not {"less_than", "more_than"} & set(told):
+        elif expected.by is not None and not {"less_than", "more_than"} & set(cell_keys):
             yield (*path, "by"), "requires 'less_than' or 'more_than'"
 
 

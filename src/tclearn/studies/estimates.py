@@ -55,7 +55,7 @@ def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, Measur
                 "high": interval.high,
             }
         else:
-            summaries[name] = _number(name, cell, values)
+            summaries[name] = _summarise_number(name, cell, values)
     return summaries
 
 
@@ -116,7 +116,7 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
             interval = rate_of(question.of, question, hits, len(rows), sequential=stops)
             theory = theory_of(cell)
         case "mean":
-            numbers = _numbers(row[question.of] for row in rows)
+            numbers = _drop_missing(row[question.of] for row in rows)
             mean = mean_of(question.of, cell, numbers)
             return CellEstimate(of=question.of, **mean, theory=theory_of(cell))
         case "difference":
@@ -162,11 +162,11 @@ def difference(
         table = Counter((one == question.status, other == question.status) for one, other in pairs)
         only, missing = table[True, False], table[False, True]
         both, neither = table[True, True], table[False, False]
-        found = paired_rates_interval(both, only, missing, neither, question.confidence)
-        return (only - missing) / len(pairs) if pairs else None, found
-    known = [one - other for one, other in pairs if one is not None and other is not None]
-    interval = mean_interval(known, question.confidence, reuse=_reuse(of, cell))
-    return fmean(known) if known else None, interval
+        rates_interval = paired_rates_interval(both, only, missing, neither, question.confidence)
+        return (only - missing) / len(pairs) if pairs else None, rates_interval
+    gaps = [one - other for one, other in pairs if one is not None and other is not None]
+    interval = mean_interval(gaps, question.confidence, reuse=_reuse(of, cell))
+    return fmean(gaps) if gaps else None, interval
 
 
 def rate_of(of: str, question: Question, hits: int, count: int, *, sequential: bool) -> Interval:
@@ -199,8 +199,8 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
     return result
 
 
-def _number(of: str, cell: Cell, values: Sequence[int | float | None]) -> MeasureSummary:
-    numbers = _numbers(values)
+def _summarise_number(of: str, cell: Cell, values: Sequence[int | float | None]) -> MeasureSummary:
+    numbers = _drop_missing(values)
     mean = mean_of(of, cell, numbers)
     late = sorted(inf if value is None else value for value in values)
     return {
@@ -215,7 +215,7 @@ def _number(of: str, cell: Cell, values: Sequence[int | float | None]) -> Measur
     }
 
 
-def _numbers(values: Iterable[float | None]) -> list[int | float]:
+def _drop_missing(values: Iterable[float | None]) -> list[int | float]:
     return [value for value in values if value is not None]
 
 

@@ -28,9 +28,9 @@ def check_expectations(
     Raises:
         StudyError: An axis, a value or a measure does not exist; one sentence.
     """
-    known = dict(axes)
+    labels_by_axis = dict(axes)
     for index, each in enumerate(expected):
-        for path, sentence in _breaks(("expect", index), each, known, file):
+        for path, sentence in _breaks(("expect", index), each, labels_by_axis, file):
             place = file.document.place(path)
             raise StudyError(f"{place}: {dotted(path)}: {sentence}")
 
@@ -67,7 +67,7 @@ def _breaks_in_where(
 
 
 def _breaks_in_measure(path: YamlPath, of: str | None, file: StudyFile) -> Iterator[Break]:
-    known = measures_of(file.study.fidelity)
-    if of is not None and of not in known:
+    measures = measures_of(file.study.fidelity)
+    if of is not None and of not in measures:
         what = "unknown measure" if of not in MEASURES else "no measure of this fidelity"
-        yield path, f"{what}: '{shown(of)}'; {known_as(of, known)}"
+        yield path, f"{what}: '{shown(of)}'; {known_as(of, measures)}"

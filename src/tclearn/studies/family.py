@@ -18,11 +18,11 @@ class Question:
     kind: str
     """Rate, mean, quantile or threshold."""
     of: str
-    """The measure."""
+    """The name of the measure."""
     status: str
     """The counted status, for rates and thresholds."""
     quantile: float
-    """Which, for quantiles."""
+    """The probability of the quantile, such as 0.95."""
     level: float
     """The rate below which the measure is broken, for thresholds."""
     confidence: float

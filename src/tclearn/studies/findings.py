@@ -29,32 +29,32 @@ def judged(
     expected: Sequence[Expectation], results: StudyFacts, paired: Paired = lambda *_: None
 ) -> list[ExpectationResult]:
     """Return what is expected, whether it is met, and what was found."""
-    return [_judged(each, results, paired) for each in expected]
+    return [_judge(each, results, paired) for each in expected]
 
 
-def _judged(expected: Expectation, results: StudyFacts, paired: Paired) -> ExpectationResult:
+def _judge(expected: Expectation, results: StudyFacts, paired: Paired) -> ExpectationResult:
     if expected.rates is not None:
-        sentence, met, found = _of_rates(expected.where, results)
+        sentence, met, finding = _judge_rates(expected.where, results)
     elif expected.means is not None:
-        sentence, met, found = _of_means(expected.where, results)
+        sentence, met, finding = _judge_means(expected.where, results)
     elif expected.thresholds is None:
-        sentence, met, found = _of_cells(expected, results, paired)
+        sentence, met, finding = _judge_cells(expected, results, paired)
     elif isinstance(expected.thresholds, ThresholdClaim):
-        sentence, met, found = _of_claim(expected.thresholds, results)
+        sentence, met, finding = _judge_claim(expected.thresholds, results)
     else:
-        sentence, met, found = _of_theory({}, results)
+        sentence, met, finding = _judge_theory({}, results)
     if met is None:
-        return ExpectationResult(expects=sentence, met=False, found=found, undecided=True)
-    return ExpectationResult(expects=sentence, met=met, found=found)
+        return ExpectationResult(expects=sentence, met=False, found=finding, undecided=True)
+    return ExpectationResult(expects=sentence, met=met, found=finding)
 
 
 _Judgement = tuple[str, bool | None, str]
 """The expectation in words, whether it is met (None if undecided), and what was found."""
 
 
-def _of_theory(where: _Where, results: StudyFacts) -> _Judgement:
+def _judge_theory(where: _Where, results: StudyFacts) -> _Judgement:
     """Every located threshold is the theory's, wherever theory says something."""
-    sentence = f"every threshold{_where(where)} matches theory"
+    sentence = f"every threshold{_describe_where(where)} matches theory"
     chosen = [each for each in results.thresholds if matches(each.axes, where)]
     compared = [each for each in chosen if each.theory_interval is not None]
     apart = [each for each in compared if not each.agrees]
@@ -64,30 +64,35 @@ def _of_theory(where: _Where, results: StudyFacts) -> _Judgement:
         return sentence, None, f"{len(apart)} of {len(compared)} undecided, none differs"
     if apart := [each for each in apart if each.agrees is False]:
         shown = [
-            f"{_cell(each)}: {_located(each)}, in theory {threshold_words(each.theory_interval)}"
+            f"{_name_cell(each)}: {_format_bracket(each)}, "
+            f"in theory {threshold_words(each.theory_interval)}"
             for each in apart[:SHOWN_MAX]
             if each.theory_interval is not None
         ]
-        return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
-    found = f"{len(compared)} of {len(compared)} do"
+        return (
+            sentence,
+            False,
+            f"{len(apart)} of {len(compared)} do not: {_join_shown(shown, apart)}",
+        )
+    finding = f"{len(compared)} of {len(compared)} do"
     if provisional := sum(bool(each.provisional) for each in compared):
-        found += f", {provisional} of them provisionally"
+        finding += f", {provisional} of them provisionally"
     silent = len(chosen) - len(compared)
-    return sentence, True, f"{found}; {silent} without a prediction" if silent else found
+    return sentence, True, f"{finding}; {silent} without a prediction" if silent else finding
 
 
 _DOUBT: Final = 0.01
 """The probability that correct rates are refused in any cell (union bound)."""
 
 
-def _of_rates(where: _Where, results: StudyFacts) -> _Judgement:
+def _judge_rates(where: _Where, results: StudyFacts) -> _Judgement:
     """No observed rate is too unlikely under theory's."""
-    return _of_estimates(
-        "rate", where, results, lambda cell, count: _chance(cell) >= _DOUBT / count
+    return _judge_estimates(
+        "rate", where, results, lambda cell, count: _compute_p_value(cell) >= _DOUBT / count
     )
 
 
-def _of_means(where: _Where, results: StudyFacts) -> _Judgement:
+def _judge_means(where: _Where, results: StudyFacts) -> _Judgement:
     def fits(cell: CellResult, _: int) -> bool:
         mean, theory = cell.estimate.value, cell.estimate.theory
         if mean is None or theory is None:
@@ -95,31 +100,38 @@ def _of_means(where: _Where, results: StudyFacts) -> _Judgement:
         complete = cell.measures[cell.estimate.of]["count"] == cell.replications
         return complete and isclose(mean, theory, abs_tol=1e-9)
 
-    return _of_estimates("mean", where, results, fits)
+    return _judge_estimates("mean", where, results, fits)
 
 
-def _of_estimates(
+def _judge_estimates(
     what: str, where: _Where, results: StudyFacts, fits: Callable[[CellResult, int], bool]
 ) -> _Judgement:
     """Compare cells with theory; `fits` takes a cell, and how many are compared."""
-    sentence = f"every {what}{_where(where)} matches theory"
+    sentence = f"every {what}{_describe_where(where)} matches theory"
     chosen = [each for each in results.cells if matches(each.axes, where)]
     compared = [each for each in chosen if each.estimate.theory is not None]
     if not compared:
         return sentence, False, "theory predicts none of them"
-    apart = [(_cell(each), each.estimate) for each in compared if not fits(each, len(compared))]
+    apart = [
+        (_name_cell(each), each.estimate) for each in compared if not fits(each, len(compared))
+    ]
     if apart:
         shown = [
-            f"{cell}: {_value(it.value, it.of)}, in theory {_value(it.theory, it.of)}"
-            for cell, it in apart[:SHOWN_MAX]
+            f"{cell}: {_format_value(estimate.value, estimate.of)}, "
+            f"in theory {_format_value(estimate.theory, estimate.of)}"
+            for cell, estimate in apart[:SHOWN_MAX]
         ]
-        return sentence, False, f"{len(apart)} of {len(compared)} do not: {_more(shown, apart)}"
-    found = f"{len(compared)} of {len(compared)} do"
+        return (
+            sentence,
+            False,
+            f"{len(apart)} of {len(compared)} do not: {_join_shown(shown, apart)}",
+        )
+    finding = f"{len(compared)} of {len(compared)} do"
     silent = len(chosen) - len(compared)
-    return sentence, True, f"{found}; {silent} without a prediction" if silent else found
+    return sentence, True, f"{finding}; {silent} without a prediction" if silent else finding
 
 
-def _chance(cell: CellResult) -> float:
+def _compute_p_value(cell: CellResult) -> float:
     """How likely replications are as far from theory's rate as these (exact test, two-sided)."""
     from scipy.stats import binomtest
 
@@ -130,20 +142,24 @@ def _chance(cell: CellResult) -> float:
     return float(binomtest(hits, count, rate).pvalue)
 
 
-def _of_claim(claim: ThresholdClaim, results: StudyFacts) -> _Judgement:
+def _judge_claim(claim: ThresholdClaim, results: StudyFacts) -> _Judgement:
     if claim.located == "theory":
-        return _of_theory(claim.where, results)
+        return _judge_theory(claim.where, results)
     chosen = [each for each in results.thresholds if matches(each.axes, claim.where)]
-    wanted, holds = _claimed(claim)
-    sentence = f"thresholds{_where(claim.where)}: {wanted}"
+    wanted, holds = _interpret_claim(claim)
+    sentence = f"thresholds{_describe_where(claim.where)}: {wanted}"
     apart = [each for each in chosen if not (each.decided and holds(each.held, each.broken))]
     if not chosen:
         return sentence, True, "there is none in this study"
     if apart:
-        shown = [f"{_cell(each)}: {_located(each)}" for each in apart[:SHOWN_MAX]]
+        shown = [f"{_name_cell(each)}: {_format_bracket(each)}" for each in apart[:SHOWN_MAX]]
         met = False if any(each.decided or _breaks_below(claim, each) for each in apart) else None
-        return sentence, met, f"{len(apart)} of {len(chosen)} not: {_more(shown, apart)}"
-    return sentence, True, _all([f"{_cell(each)}: {_located(each)}" for each in chosen])
+        return sentence, met, f"{len(apart)} of {len(chosen)} not: {_join_shown(shown, apart)}"
+    return (
+        sentence,
+        True,
+        _summarise_met([f"{_name_cell(each)}: {_format_bracket(each)}" for each in chosen]),
+    )
 
 
 def _breaks_below(claim: ThresholdClaim, threshold: ThresholdResult) -> bool:
@@ -155,7 +171,7 @@ def _breaks_below(claim: ThresholdClaim, threshold: ThresholdResult) -> bool:
     return least is not None and broken <= least
 
 
-def _claimed(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, int | None], bool]]:
+def _interpret_claim(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, int | None], bool]]:
     """A claim in words, and as a test of the last tolerated and the first fatal number."""
     words, tests = [], list[Callable[[int | None, int | None], bool]]()
     if claim.located == "never":
@@ -174,51 +190,57 @@ def _claimed(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, int | No
     return " and ".join(words), lambda held, broken: all(test(held, broken) for test in tests)
 
 
-def _of_cells(expected: Expectation, results: StudyFacts, paired: Paired) -> _Judgement:
+def _judge_cells(expected: Expectation, results: StudyFacts, paired: Paired) -> _Judgement:
     chosen = [each for each in results.cells if matches(each.axes, expected.where)]
     of = expected.of or results.question.of or "the measure"
     rests = f" ({expected.based_on}s)"
     tests: list[tuple[str, Iterator[tuple[bool | None, str]]]] = []
     if expected.at_least is not None:
-        words = f"at least {_value(_scaled(expected.at_least, of), of)}"
-        tests.append((words, _bounded(expected, results, chosen, "low")))
+        words = f"at least {_format_value(_scale_bound(expected.at_least, of), of)}"
+        tests.append((words, _check_bound(expected, results, chosen, "low")))
     if expected.at_most is not None:
-        words = f"at most {_value(_scaled(expected.at_most, of), of)}"
-        tests.append((words, _bounded(expected, results, chosen, "high")))
+        words = f"at most {_format_value(_scale_bound(expected.at_most, of), of)}"
+        tests.append((words, _check_bound(expected, results, chosen, "high")))
     for other, word in ((expected.less_than, "less"), (expected.more_than, "more")):
         if other is not None:
-            by = "" if expected.by is None else f" by {_value(_scaled(expected.by, of), of)}"
-            words = f"{word} than{_where(other.where)}{by}"
+            by = (
+                ""
+                if expected.by is None
+                else f" by {_format_value(_scale_bound(expected.by, of), of)}"
+            )
+            words = f"{word} than{_describe_where(other.where)}{by}"
             side: Literal["less", "more"] = "less" if word == "less" else "more"
-            tests.append((words, _compared(expected, results, chosen, other, side, paired)))
-    sentence = f"{of}{_where(expected.where)}: {' and '.join(words for words, _ in tests)}{rests}"
+            tests.append((words, _compare_cells(expected, results, chosen, other, side, paired)))
+    sentence = (
+        f"{of}{_describe_where(expected.where)}: {' and '.join(words for words, _ in tests)}{rests}"
+    )
     if not chosen:
         return sentence, True, "there is no such cell in this study"
     outcomes = [outcome for _, test in tests for outcome in test]
-    apart = [found for met, found in outcomes if not met]
+    apart = [finding for met, finding in outcomes if not met]
     if apart:
-        return sentence, False, f"{len(apart)} not: {_more(apart[:SHOWN_MAX], apart)}"
-    shown = [found for _, found in outcomes]
+        return sentence, False, f"{len(apart)} not: {_join_shown(apart[:SHOWN_MAX], apart)}"
+    shown = [finding for _, finding in outcomes]
     if not shown:
         return sentence, True, "there are no such cells in this study"
-    return sentence, True, _all(shown)
+    return sentence, True, _summarise_met(shown)
 
 
-def _bounded(
+def _check_bound(
     expected: Expectation, results: StudyFacts, chosen: Sequence[CellResult], side: str
 ) -> Iterator[tuple[bool, str]]:
     for cell in chosen:
-        found = _estimate(cell, expected.of, results)
-        limit = found.low if side == "low" else found.high
-        end = found.value if expected.based_on == "estimate" else limit
+        estimate = _select_estimate(cell, expected.of, results)
+        limit = estimate.low if side == "low" else estimate.high
+        end = estimate.value if expected.based_on == "estimate" else limit
         if side == "low":
-            met = end is not None and end >= _scaled(expected.at_least, found.of)
+            met = end is not None and end >= _scale_bound(expected.at_least, estimate.of)
         else:
-            met = end is not None and end <= _scaled(expected.at_most, found.of)
-        yield met, f"{_cell(cell)}: {_words(found, expected.based_on)}"
+            met = end is not None and end <= _scale_bound(expected.at_most, estimate.of)
+        yield met, f"{_name_cell(cell)}: {_describe_estimate(estimate, expected.based_on)}"
 
 
-def _compared(
+def _compare_cells(
     expected: Expectation,
     results: StudyFacts,
     chosen: Sequence[CellResult],
@@ -228,32 +250,39 @@ def _compared(
 ) -> Iterator[tuple[bool, str]]:
     """Compare each cell with those that differ from it as said, and in nothing else."""
     for cell in chosen:
-        mine = _estimate(cell, expected.of, results)
+        mine = _select_estimate(cell, expected.of, results)
         for against in results.cells:
             rest = {k: v for k, v in cell.axes.items() if k not in other.where}
             if against is cell or not matches(against.axes, {**rest, **other.where}):
                 continue
-            theirs = _estimate(against, other.of or expected.of, results)
+            theirs = _select_estimate(against, other.of or expected.of, results)
             less, more = (mine, theirs) if side == "less" else (theirs, mine)
             exact, of = expected.based_on == "estimate", mine.of
             means = results.question.kind == "mean" and of == theirs.of
             if means and not exact and (gap := paired(of, cell.axes, against.axes)):
                 least = -gap.high if side == "less" else gap.low
-                words = f"paired difference {_value(gap.low, of)} to {_value(gap.high, of)}"
-                yield least > 0 and least >= _scaled(expected.by, of), f"{_cell(cell)}: {words}"
+                ends = f"{_format_value(gap.low, of)} to {_format_value(gap.high, of)}"
+                words = f"paired difference {ends}"
+                yield (
+                    least > 0 and least >= _scale_bound(expected.by, of),
+                    f"{_name_cell(cell)}: {words}",
+                )
                 continue
             high, low = (less.value, more.value) if exact else (less.high, more.low)
             met = (
                 high is not None
                 and low is not None
                 and high < low
-                and low - high >= _scaled(expected.by, mine.of)
+                and low - high >= _scale_bound(expected.by, mine.of)
             )
-            words = f"{_words(mine, expected.based_on)} against {_words(theirs, expected.based_on)}"
-            yield met, f"{_cell(cell)}: {words}"
+            words = (
+                f"{_describe_estimate(mine, expected.based_on)} "
+                f"against {_describe_estimate(theirs, expected.based_on)}"
+            )
+            yield met, f"{_name_cell(cell)}: {words}"
 
 
-def _estimate(cell: CellResult, of: str | None, results: StudyFacts) -> CellEstimate:
+def _select_estimate(cell: CellResult, of: str | None, results: StudyFacts) -> CellEstimate:
     """A measure of a cell, with its interval: as asked, else the rate of held or the mean."""
     if of is None:
         return cell.estimate
@@ -261,7 +290,7 @@ def _estimate(cell: CellResult, of: str | None, results: StudyFacts) -> CellEsti
     return cell.estimate if of == cell.estimate.of and is_as_asked else cell.estimate_measure(of)
 
 
-def _where(where: _Where) -> str:
+def _describe_where(where: _Where) -> str:
     if not where:
         return ""
     words = {
@@ -271,33 +300,35 @@ def _where(where: _Where) -> str:
     return f" with {named(words)}"
 
 
-def _cell(result: CellResult | ThresholdResult) -> str:
+def _name_cell(result: CellResult | ThresholdResult) -> str:
     return named(result.axes) or "the cell"
 
 
-def _located(threshold: ThresholdResult) -> str:
+def _format_bracket(threshold: ThresholdResult) -> str:
     if not threshold.decided:
         return threshold.note
     return threshold_words(threshold.interval, provisional=bool(threshold.provisional))
 
 
-def _scaled(bound: Bound | None, of: str) -> float:
+def _scale_bound(bound: Bound | None, of: str) -> float:
     """A bound in the unit of a measure: of scores it is a fraction, and they are millionths."""
     measure = MEASURES.get(of)
     in_ppm = measure is not None and measure.unit == "ppm"
     return (bound or 0.0) * (PPM if in_ppm else 1)
 
 
-def _words(found: CellEstimate, based_on: str) -> str:
-    of = found.of
-    if based_on == "estimate" or found.value is None:
-        return _value(found.value, of)
-    if found.low is None and found.high is None:
-        return f"{_value(found.value, of)}, without an interval (too few different values)"
-    return f"{_value(found.low, of)} to {_value(found.high, of)}"
+def _describe_estimate(estimate: CellEstimate, based_on: str) -> str:
+    of = estimate.of
+    if based_on == "estimate" or estimate.value is None:
+        return _format_value(estimate.value, of)
+    if estimate.low is None and estimate.high is None:
+        return (
+            f"{_format_value(estimate.value, of)}, without an interval (too few different values)"
+        )
+    return f"{_format_value(estimate.low, of)} to {_format_value(estimate.high, of)}"
 
 
-def _value(value: Bound | None, of: str | None) -> str:
+def _format_value(value: Bound | None, of: str | None) -> str:
     """A value as people read it."""
     if value is None:
         return "none"
@@ -313,10 +344,10 @@ def _value(value: Bound | None, of: str | None) -> str:
             return f"{value:g} {unit}".rstrip()
 
 
-def _all(found: Sequence[str]) -> str:
-    return found[0] if len(found) == 1 else f"{len(found)} of {len(found)}"
+def _summarise_met(findings: Sequence[str]) -> str:
+    return findings[0] if len(findings) == 1 else f"{len(findings)} of {len(findings)}"
 
 
-def _more(shown: Sequence[str], found: Sequence[object]) -> str:
-    rest = len(found) - len(shown)
+def _join_shown(shown: Sequence[str], findings: Sequence[object]) -> str:
+    rest = len(findings) - len(shown)
     return "; ".join(shown) + (f"; and {rest} more" if rest else "")

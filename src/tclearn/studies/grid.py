@@ -1,6 +1,6 @@
 """Builds a checked family of cells from one value of each axis."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path as FilePath
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from pydantic import ValidationError
 
 from tclearn.analysis.exploration.system import HOSPITALS_MAX
+from tclearn.config.checks import Break, known_as
 from tclearn.config.checks import Path as YamlPath
 from tclearn.config.document import Document, anchor, put, report
 from tclearn.config.error_messages import sentences
@@ -27,7 +28,7 @@ from .cell import SPLIT, filled, scenario_of
 from .claims import Label
 from .errors import StudyError
 from .family import Family, Question, fewest
-from .faulty_checks import breaks_in_faulty
+from .incentives import PRICED
 from .questions import question_of
 from .random_faults import Chance
 from .schema import (
@@ -107,7 +108,7 @@ class Combination:
             raise self._own_fault(*misfit.args) from None
         faulty = own.faulty or (FaultySection() if question.adversaries else None)
         task = self._task(scenario, own, question)
-        for path, sentence in breaks_in_faulty(task, question):
+        for path, sentence in _breaks_in_faulty(task, question):
             raise self._own_fault(path, sentence)
         family = Family(
             number,
@@ -166,7 +167,7 @@ class Combination:
         section = own.verdicts or VerdictsSection()
         good_ppm, poisoned_ppm = section.good_ppm, section.poisoned_ppm
         if study.calibration is not None:
-            good_ppm, poisoned_ppm = _calibrated(self._file, study.calibration)
+            good_ppm, poisoned_ppm = _load_acceptance_rates(self._file, study.calibration)
         faulty = own.faulty
         stated = own.verdicts is not None or study.calibration is not None
         count = _replications(study, self._labels)
@@ -196,8 +197,8 @@ class Combination:
         self, scenario: Scenario, faulty: FaultySection | None, question: Question
     ) -> Mapping[str, bytes]:
         """The files of Python that users wrote for the cells."""
-        said = {} if faulty is None else dict(faulty.fault or {})
-        attacks = [str(said[key]) for key in ("attack", "kind", "file") if key in said]
+        fault_keys = {} if faulty is None else dict(faulty.fault or {})
+        attacks = [str(fault_keys[key]) for key in ("attack", "kind", "file") if key in fault_keys]
         try:
             return {**code_of(scenario), **sources_of([*attacks, *question.adversaries])}
         except MisfitError as misfit:
@@ -221,8 +222,8 @@ class Combination:
         if len(set(counts)) < len(counts):
             raise self._own_fault(path, "a number is listed twice")
         if max(counts) > hospitals:
-            found = f"found {max(counts)}"
-            raise self._own_fault(path, f"expected at most all {hospitals} hospitals, {found}")
+            actual = f"found {max(counts)}"
+            raise self._own_fault(path, f"expected at most all {hospitals} hospitals, {actual}")
         return tuple(sorted(counts))
 
     def _check_chance(self, section: FaultySection, family: Family) -> None:
@@ -238,8 +239,8 @@ class Combination:
         if size is not None and section.by is not None:
             raise self._own_fault((*path, "population"), "is drawn one by one; remove it or 'by'")
         if size is not None and size < len(scenario.hospitals):
-            found = f"at least {len(scenario.hospitals)}, the hospitals, found {size}"
-            raise self._own_fault((*path, "population"), f"expected {found}")
+            problem = f"at least {len(scenario.hospitals)}, the hospitals, found {size}"
+            raise self._own_fault((*path, "population"), f"expected {problem}")
         self._check_faults(replace(family, counts=(1,)))
 
     def _around_theory(self, family: Family) -> tuple[int, ...]:
@@ -248,8 +249,8 @@ class Combination:
         if located is None:
             wanted = "expected numbers: theory has no prediction for this question"
             raise self._own_fault(("faulty", "count"), wanted)
-        found = {0, *(each for each in (located.held, located.broken) if each is not None)}
-        return tuple(sorted(found))
+        counts = {0, *(each for each in (located.held, located.broken) if each is not None)}
+        return tuple(sorted(counts))
 
     def _check_faults(self, family: Family) -> None:
         """Check the cells with the fewest and the most faulty hospitals."""
@@ -340,12 +341,30 @@ def _replications(study: Study, labels: Mapping[str, Label]) -> Replications:
     return study.replications
 
 
-def _calibrated(study: StudyFile, file: str) -> tuple[int, int]:
+def _load_acceptance_rates(study: StudyFile, file: str) -> tuple[int, int]:
     from .calibration.result import load_calibration
 
     try:
-        found = load_calibration(FilePath(file))
+        calibration = load_calibration(FilePath(file))
     except StudyError as error:
         path: YamlPath = ("calibration",)
         raise StudyError(f"{study.document.place(path)}: calibration: {error}") from None
-    return found.good_ppm, found.poisoned_ppm
+    return calibration.good_ppm, calibration.poisoned_ppm
+
+
+def _breaks_in_faulty(task: Task, question: Question) -> Iterator[Break]:
+    """Yield what is wrong with groups, corruption and incentives."""
+    tags = task.scenario.tags
+    if task.by is not None and task.by not in tags:
+        advice = known_as(task.by, tags) if tags else "there are no 'tags'"
+        yield ("faulty", "by"), f"no hospital has such a tag; {advice}"
+    if question.of in PRICED and task.incentives is None:
+        yield ("question", "of"), "needs 'faulty.incentives', such as '{gain: 1000, bribe: 50}'"
+    for key in ("by", "corruption", "incentives"):
+        if task.adversaries and getattr(task, key) is not None:
+            yield ("faulty", key), "does not apply to 'adversaries'; name a 'fault' instead"
+    if task.incentives is not None and task.fidelity != "protocol":
+        yield ("faulty", "incentives"), "needs the fidelity 'protocol'"
+    is_split = (task.fault or {}).get("kind") == SPLIT
+    if task.corruption is not None and (not is_split or task.by or task.chance):
+        yield ("faulty", "corruption"), "needs 'fault: {kind: split}', without 'by' and 'chance'"

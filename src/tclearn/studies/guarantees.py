@@ -27,7 +27,7 @@ class Breach:
     """A violation that theory rules out."""
 
     of: str
-    """The property."""
+    """The violated property."""
     cell: str
     """The id of the cell."""
     replication: int
@@ -42,15 +42,15 @@ def breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
         # The guided search checks termination only where the protocol promises it.
         for of in sorted(SAFETY | {"termination"} if "coverage" in row else SAFETY):
             if row.get(of) == "violated":
-                liars = _liar_count(cell.task, row["seed"])
+                liars = _count_liars(cell.task, row["seed"])
                 if _is_guaranteed(of, cell.task, liars):
                     yield Breach(of, cell.id, row["replication"], liars)
 
 
-def unmet(found: Sequence[Breach]) -> Iterator[ExpectationResult]:
+def unmet(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
     """Yield an unmet expectation for each property that was breached."""
-    for of in sorted({each.of for each in found}):
-        runs = [each for each in found if each.of == of]
+    for of in sorted({each.of for each in breached}):
+        runs = [each for each in breached if each.of == of]
         first = runs[0]
         yield ExpectationResult(
             expects="evidence never convicts an honest hospital"
@@ -62,7 +62,7 @@ def unmet(found: Sequence[Breach]) -> Iterator[ExpectationResult]:
         )
 
 
-def _liar_count(task: Task, seed: int) -> int:
+def _count_liars(task: Task, seed: int) -> int:
     named = lying_hospitals(expanded(scenario_of(task, seed)).faults)
     return len(named) + (task.faulty if task.adversaries else 0)
 

@@ -63,6 +63,6 @@ def _by_content(value: Any) -> Any:
     if path.lower().endswith(_SUFFIXES):
         file = Path(path)
         if file.is_absolute() and is_file(file):
-            found = sha256(content(file, FILE_SIZE_MAX))
-            return ["sha256", found, name[1:]] if name else ["sha256", found]
+            file_digest = sha256(content(file, FILE_SIZE_MAX))
+            return ["sha256", file_digest, name[1:]] if name else ["sha256", file_digest]
     return value

@@ -23,7 +23,7 @@ def measures_of_run(outcome: Outcome) -> Row:
         for row in outcome.rounds
         if row.type is RecordType.ACCEPTED and row.global_score is not None
     ]
-    statuses = {name.value: found.status.value for name, found in outcome.findings.items()}
+    statuses = {name.value: finding.status.value for name, finding in outcome.findings.items()}
     return {
         "agreement": statuses["agreement"],
         "validity": statuses["validity"],
@@ -41,7 +41,7 @@ def measures_of_run(outcome: Outcome) -> Row:
         "final_loss": _finite(outcome.final_loss),
         "accepted": outcome.accepted_count,
         "rejected": outcome.rejected_count,
-        **_on_test(outcome.on_test),
+        **_measure_test_scores(outcome.on_test),
         "epsilon": None
         if outcome.privacy_loss is None
         else max(outcome.privacy_loss.epsilon.values(), default=0.0),
@@ -58,9 +58,9 @@ def measures_of_run(outcome: Outcome) -> Row:
     }
 
 
-def _on_test(found: OnTest | None) -> Row:
+def _measure_test_scores(test_scores: OnTest | None) -> Row:
     """The measures on T; none without T."""
-    if found is None:
+    if test_scores is None:
         return dict.fromkeys(
             (
                 "test_score",
@@ -70,11 +70,11 @@ def _on_test(found: OnTest | None) -> Row:
             )
         )
     return {
-        "test_score": found.coalition,
-        "test_recall": min(found.recalls.values()),
-        "trigger_rate": found.triggered,
-        **{f"test_{each}": found.without[each] for each in _WITHOUT},
-        "test_gain": found.coalition - found.without["local_with_global"],
+        "test_score": test_scores.coalition,
+        "test_recall": min(test_scores.recalls.values()),
+        "trigger_rate": test_scores.triggered,
+        **{f"test_{each}": test_scores.without[each] for each in _WITHOUT},
+        "test_gain": test_scores.coalition - test_scores.without["local_with_global"],
     }
 
 
@@ -89,8 +89,8 @@ def _spent(outcome: Outcome, stage: Work | Purpose) -> int:
 
 def _mean(numbers: Iterable[int]) -> int | None:
     """Rounded down; None of none."""
-    kept = list(numbers)
-    return sum(kept) // len(kept) if kept else None
+    values = list(numbers)
+    return sum(values) // len(values) if values else None
 
 
 def _finite(number: float | None) -> float | None:
@@ -105,7 +105,7 @@ def measures_of_updates(outcome: Outcome) -> dict[str, Value]:
     forged = [row for row in outcome.updates if row.origin.forged]
     admitted = _fated(poisoned, UpdateOutcome.ACCEPTED)
     began = min((row.slot for row in poisoned), default=None)
-    in_force = _in_force(outcome.rounds, outcome.first_score)
+    in_force = _list_scores_in_force(outcome.rounds, outcome.first_score)
     attacked = [score for slot, score in in_force if began is not None and slot >= began]
     return {
         "mean_score": sum(score for _, score in in_force) // len(in_force) if in_force else None,
@@ -139,12 +139,12 @@ def _over(rows: Sequence[UpdateRow]) -> int:
     return sum(row.origin.over_bound for row in rows)
 
 
-def _in_force(rounds: Sequence[RoundRow], first_score: int) -> list[tuple[int, int]]:
+def _list_scores_in_force(rounds: Sequence[RoundRow], first_score: int) -> list[tuple[int, int]]:
     """After each round of learning: its height, and the score on G of the model accepted last."""
-    score, found = first_score, []
+    score, scores = first_score, []
     for row in rounds:
         if row.type is RecordType.ACCEPTED and row.global_score is not None:
             score = row.global_score
         if row.type in (RecordType.ACCEPTED, RecordType.REJECTED):
-            found.append((row.height, score))
-    return found
+            scores.append((row.height, score))
+    return scores

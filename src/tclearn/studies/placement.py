@@ -113,16 +113,16 @@ def _order(
             order = stream(seed, "placement").permutation(len(names))
             return tuple(names[int(index)] for index in order)
         case "leaders":
-            return _leaders(
+            return _list_leaders(
                 sets, by_lot=isinstance(among, Scenario) and among.protocol.name == "scp"
             )
         case "targeted":
             deletion = isinstance(among, Scenario) and among.protocol.name == "scp"
-            wanted = _smallest(sets, purpose, deletion=deletion)
+            wanted = _find_smallest(sets, purpose, deletion=deletion)
             return tuple(sorted(names, key=lambda each: each not in wanted))
 
 
-def _leaders(sets: QuorumSets, *, by_lot: bool) -> tuple[NodeId, ...]:
+def _list_leaders(sets: QuorumSets, *, by_lot: bool) -> tuple[NodeId, ...]:
     """The successive leaders of the first slot: in rotation, or by SCP's nomination.
 
     SCP's draws are public once the slot before is decided, so an attacker can look at them first.
@@ -133,16 +133,16 @@ def _leaders(sets: QuorumSets, *, by_lot: bool) -> tuple[NodeId, ...]:
         return turns
     trust = Trust(sets)
     voters = [Electorate.of(node, trust) for node in turns]
-    found = dict.fromkeys(turns[:1])  # puts the candidate forward
+    leading = dict.fromkeys(turns[:1])  # puts the candidate forward
     for round_number in range(1, _LOTS * len(turns) + 1):
         drawn = Counter(
             leader for each in voters for leader in sorted(each.leaders(1, CHAIN_ID, round_number))
         )
-        found.setdefault(max(drawn, key=lambda node: (drawn[node], node)))
-    return tuple(dict.fromkeys((*found, *turns)))
+        leading.setdefault(max(drawn, key=lambda node: (drawn[node], node)))
+    return tuple(dict.fromkeys((*leading, *turns)))
 
 
-def _smallest(sets: QuorumSets, purpose: Purpose, *, deletion: bool) -> frozenset[NodeId]:
+def _find_smallest(sets: QuorumSets, purpose: Purpose, *, deletion: bool) -> frozenset[NodeId]:
     """A smallest set that does what faulty hospitals are there for; empty if there is none.
 
     Raises:
@@ -153,13 +153,13 @@ def _smallest(sets: QuorumSets, purpose: Purpose, *, deletion: bool) -> frozense
         splitting = minimum_splitting(sets, deletion=deletion)
         return frozenset() if splitting is None else splitting.liars
     search = minimum_quorum if purpose == "convince" else _blocking
-    found = search(Fbas(sets), after(_STEPS_MAX))
-    if not found.proved:
+    minimal = search(Fbas(sets), after(_STEPS_MAX))
+    if not minimal.proved:
         raise StudyError(
             f"faulty.placement: a smallest target set among {len(sets)} hospitals was not found "
-            f"within the time limit; it has at least {found.lower}: choose another placement"
+            f"within the time limit; it has at least {minimal.lower}: choose another placement"
         )
-    return found.members or frozenset()
+    return minimal.members or frozenset()
 
 
 def _blocking(fbas: Fbas, deadline: Deadline) -> Minimum:

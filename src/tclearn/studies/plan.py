@@ -95,10 +95,10 @@ def _reader(file: StudyFile) -> "Read | None":
 
 def _check_apart(file: StudyFile, families: Sequence[Family]) -> None:
     """Check that no two combinations of axes are one and the same run."""
-    known: dict[str, Family] = {}
+    distinct: dict[str, Family] = {}
     for family in families:
         content = f"{family.task}{family.question}{family.counts}"
-        first = known.setdefault(content, family)
+        first = distinct.setdefault(content, family)
         if first is not family:
             place = file.document.place(("sweep",))
             raise StudyError(
@@ -117,12 +117,12 @@ def _check_size(file: StudyFile, count: int, what: str) -> None:
 
 
 def _check_roots(file: StudyFile) -> None:
-    known = (*SCENARIO_KEYS, *OWN_KEYS)
+    roots = (*SCENARIO_KEYS, *OWN_KEYS)
     for setting in _settings(file.axes):
         first = setting.path.partition(".")[0]
-        if first not in known:
+        if first not in roots:
             where = f"{file.document.place(setting.origin)}: {dotted(setting.origin)}"
-            raise StudyError(f"{where}: unknown key '{first}'; {known_as(first, known)}")
+            raise StudyError(f"{where}: unknown key '{first}'; {known_as(first, roots)}")
 
 
 def _settings(axes: Sequence[Axis]) -> Iterator[Setting]:

@@ -24,8 +24,8 @@ def question_of(section: QuestionSection, file: StudyFile) -> Question:
     """
     fidelity = file.study.fidelity
     if section.of is None:
-        known = ", ".join(measures_of(fidelity))
-        raise MisfitError(("question", "of"), f"missing; name a measure: {known}")
+        measure_names = ", ".join(measures_of(fidelity))
+        raise MisfitError(("question", "of"), f"missing; name a measure: {measure_names}")
     measure = MEASURES.get(section.of)
     of: YamlPath = ("question", "of")
     if measure is None or fidelity not in measure.fidelities:
@@ -76,12 +76,12 @@ def _check_worst(section: QuestionSection, file: StudyFile) -> None:
     axis, path = section.worst_over, ("question", "worst_over")
     if axis is None:
         return
-    known = [each.name for each in file.axes]
-    if axis not in known:
-        raise MisfitError(path, f"no axis '{axis}'; {known_as(axis, known)}")
+    axis_names = [each.name for each in file.axes]
+    if axis not in axis_names:
+        raise MisfitError(path, f"no axis '{axis}'; {known_as(axis, axis_names)}")
     if section.kind != "mean" or MEASURES[section.of or ""].unit != "ppm":
-        found = f"found a {section.kind} of '{section.of}'"
-        raise MisfitError(path, f"applies to the mean of a score, {found}")
+        actual = f"found a {section.kind} of '{section.of}'"
+        raise MisfitError(path, f"applies to the mean of a score, {actual}")
 
 
 def _reference_was_removed(section: QuestionSection, file: StudyFile) -> bool:
@@ -113,15 +113,15 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
         wanted = "expected a number: replications are paired"
         raise MisfitError(("replications",), wanted)
     for axis, value in section.against.items():
-        known = next((each.labels for each in file.axes if each.name == axis), ())
+        labels = next((each.labels for each in file.axes if each.name == axis), ())
         if axis == FAULTY_AXIS and (faulty := file.study.faulty) is not None:
             if not isinstance(faulty.count, tuple):
                 raise MisfitError(
                     (*path, axis), "needs 'faulty.count' as a list, such as [0, 1, 2]"
                 )
-            known = faulty.count
-        if value not in known:
-            has = f"it has {', '.join(map(str, known[:8]))}" if known else "there is no such axis"
+            labels = faulty.count
+        if value not in labels:
+            has = f"it has {', '.join(map(str, labels[:8]))}" if labels else "there is no such axis"
             raise MisfitError((*path, axis), f"no value of the axis: {value}; {has}")
 
 
@@ -136,5 +136,5 @@ def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
     if fidelity != "protocol":
         raise MisfitError(path, "attack agreement alone: the fidelity 'protocol'")
     if section.kind != "threshold" or section.of not in ATTACKED:
-        known = ", ".join(sorted(ATTACKED))
-        raise MisfitError(path, f"look for a threshold of safety: of {known}")
+        attackable = ", ".join(sorted(ATTACKED))
+        raise MisfitError(path, f"look for a threshold of safety: of {attackable}")

@@ -42,16 +42,16 @@ class Chance:
 
 def drawn(chance: Chance, scenario: Scenario, seed: int) -> tuple[NodeId, ...]:
     """Draw the faulty hospitals of a replication, in the order of their list."""
-    lots = stream(seed, "chance")
+    rng = stream(seed, "chance")
     names = scenario.hospitals
     if chance.population is not None:
         good = chance.population - chance.faulty
-        count = int(lots.hypergeometric(chance.faulty, good, len(names)))
-        return tuple(names[index] for index in sorted(lots.permutation(len(names))[:count]))
+        count = int(rng.hypergeometric(chance.faulty, good, len(names)))
+        return tuple(names[index] for index in sorted(rng.permutation(len(names))[:count]))
     groups = grouped(names, scenario.tags, chance.by)
-    fails = lots.random(len(groups)) < chance.ppm / PPM
-    found = {name for group, bad in zip(groups, fails, strict=True) if bad for name in group}
-    return tuple(name for name in names if name in found)
+    fails = rng.random(len(groups)) < chance.ppm / PPM
+    faulty = {name for group, bad in zip(groups, fails, strict=True) if bad for name in group}
+    return tuple(name for name in names if name in faulty)
 
 
 def grouped(names: Sequence[NodeId], tags: Tags, by: str | None) -> Sequence[tuple[NodeId, ...]]:

@@ -60,9 +60,9 @@ def measured(trial: Trial, outcome: TrialOutcome) -> Row:
     }
 
 
-def _all_held(found: Iterable[Finding]) -> Status:
+def _all_held(findings: Iterable[Finding]) -> Status:
     """Violated if one is; else what the others are."""
-    statuses = {each.status for each in found}
+    statuses = {each.status for each in findings}
     if Status.VIOLATED in statuses:
         return Status.VIOLATED
     return Status.HELD if Status.HELD in statuses else Status.UNDECIDED
@@ -134,11 +134,11 @@ def _latencies(trial: Trial, outcome: TrialOutcome) -> tuple[int | None, int | N
     slots: list[list[int]] = []
     for index in range(trial.slots):
         decided = [outcome.decisions[each][index : index + 1] for each in correct]
-        found = [decision for each in decided for decision in each]
-        if not found:
+        all_decisions = [decision for each in decided for decision in each]
+        if not all_decisions:
             return None, None, None
-        start_us = min(each.opened_us for each in found)
-        slots.append(sorted(each.time_us - start_us for each in found))
+        start_us = min(each.opened_us for each in all_decisions)
+        slots.append(sorted(each.time_us - start_us for each in all_decisions))
     held = outcome.findings[Property.TERMINATION].status is Status.HELD
     enough = all(len(times) > two_thirds for times in slots)
     return (

@@ -23,7 +23,7 @@ def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
         StudyError: The directory holds no study, or the study has no such cell or replication.
         ScenarioError: What it says of itself cannot be read.
     """
-    cell = _cell(directory, cell_id)
+    cell = _find_cell(directory, cell_id)
     if index < 0:
         raise StudyError(f"--show {cell_id}: expected a replication from 0, found {index}")
     scenario, repeat = _repeated(cell, index)
@@ -31,17 +31,17 @@ def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
     return f"# Cell {cell.id}{axes}, replication {index}.\n# {repeat}\n{resolved_yaml(scenario)}"
 
 
-def _cell(directory: Path, cell_id: str) -> Cell:
+def _find_cell(directory: Path, cell_id: str) -> Cell:
     path = directory / STUDY_FILE
     if not path.is_file():
         raise StudyError(f"{directory} contains no study; give the directory of one before --show")
     planned = plan(parse(path.read_text("utf-8"), str(path), directory))
-    known = [cell for family in planned.families for cell in family.cells()]
-    found = next((cell for cell in known if cell.id == cell_id), None)
-    if found is None:
-        first, last = known[0].id, known[-1].id
+    cells = [cell for family in planned.families for cell in family.cells()]
+    match = next((cell for cell in cells if cell.id == cell_id), None)
+    if match is None:
+        first, last = cells[0].id, cells[-1].id
         raise StudyError(f"--show {cell_id}: no such cell; they are called {first} to {last}")
-    return found
+    return match
 
 
 def _repeated(cell: Cell, index: int) -> tuple[Scenario, str]:

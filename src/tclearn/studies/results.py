@@ -174,7 +174,7 @@ def load_study(directory: str | Path) -> StudyResults:
     """Open the directory of a study that is finished.
 
     Raises:
-        ReportError: When it is none, or what it says of itself cannot be read.
+        ReportError: It holds no finished study, or its files cannot be read.
     """
     path = Path(directory)
     try:

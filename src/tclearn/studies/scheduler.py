@@ -52,7 +52,6 @@ class _Flight:
     job: Job
     """Of which cell."""
     batch: Batch
-    """Which."""
 
 
 def carry_out(
@@ -105,10 +104,10 @@ class _Coordinator:
         capacity = engine.capacity
         for ahead in (False, True):
             while len(self._flights) < capacity:
-                found = self._next(ahead=ahead)
-                if found is None:
+                next_batch = self._next(ahead=ahead)
+                if next_batch is None:
                     break
-                self._launch(engine, *found)
+                self._launch(engine, *next_batch)
 
     def _launch(self, engine: Engine, owner: _Open, batch: Batch) -> None:
         future = engine.submit(owner.job.cell.task, batch.first, batch.count)
@@ -141,12 +140,12 @@ class _Coordinator:
         while (cell := source.next()) is not None:
             job = job_of(source, cell, self._plan.study.batch)
             done = self._directory.done(cell, self._identity)
-            kept = (
+            stored = (
                 dict(enumerate(done))
                 if done is not None
                 else self._directory.part(cell, self._identity)
             )
-            self._progress.replications(cell, job.recover(kept))
+            self._progress.replications(cell, job.recover(stored))
             if not job.done:
                 return job
             self._finish(source, job, written=done is not None)

@@ -357,20 +357,20 @@ class Study(Section):
 
 def json_schema() -> dict[str, Any]:
     """Return the JSON Schema of a study file, for editors."""
-    found = Study.model_json_schema(schema_generator=SchemaWithoutNull)
+    schema = Study.model_json_schema(schema_generator=SchemaWithoutNull)
     scenario = Scenario.model_json_schema(schema_generator=SchemaWithoutNull)
     definitions = scenario.pop("$defs")
     keys = {key: value for key, value in scenario["properties"].items() if key != "scenario"}
-    about = found["properties"]["scenario"]["description"]
-    found["properties"]["scenario"] = {
+    about = schema["properties"]["scenario"]["description"]
+    schema["properties"]["scenario"] = {
         "type": "object",
         "description": about,
         "default": {},
         "additionalProperties": False,
         "properties": keys,
     }
-    found["$defs"] = {**definitions, **found.get("$defs", {})}
-    return {"$schema": "https://json-schema.org/draft/2020-12/schema", **found}
+    schema["$defs"] = {**definitions, **schema.get("$defs", {})}
+    return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}
 
 
 def _breaks_in_replications(study: Study) -> Iterator[Break]:

@@ -62,9 +62,7 @@ class StudyFile:
     """A study as it was read."""
 
     study: Study
-    """Its content."""
     axes: tuple[Axis, ...]
-    """Its axes."""
     scenario: Mapping[str, Any]
     """The scenario of all cells: the base with its changes, and with absolute paths."""
     document: Document
@@ -92,8 +90,8 @@ def parse(
 def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     """Apply overrides to a document, make its paths absolute, and check it."""
     folder = document.folder
-    given = [_of_study(each, document.tree.get("sweep")) for each in overrides]
-    override(document, given, grammar(), _EXAMPLE, _has_dots)
+    study_overrides = [_of_study(each, document.tree.get("sweep")) for each in overrides]
+    override(document, study_overrides, grammar(), _EXAMPLE, _has_dots)
     files = {("scenario", *path): suffixes for path, suffixes in FILES.items()}
     anchor(document, {**files, **_ATTACKS}, folder)
     anchor(document, {("calibration",): CALIBRATION_SUFFIXES}, folder)
@@ -119,16 +117,16 @@ def resolved(file: StudyFile) -> dict[str, Any]:
     A scenario that is complete by itself has all its defaults. One that the axes complete stays as
     its author wrote it.
     """
-    found: dict[str, Any] = without_none(file.study.model_dump(mode="json"))
-    found.pop("base", None)
+    tree: dict[str, Any] = without_none(file.study.model_dump(mode="json"))
+    tree.pop("base", None)
     try:
         scenario = Scenario.model_validate({"scenario": file.study.name, **file.scenario})
     except ValidationError:
-        found["scenario"] = deepcopy(dict(file.scenario))
+        tree["scenario"] = deepcopy(dict(file.scenario))
     else:
         spelled = resolved_scenario(scenario)
-        found["scenario"] = {key: spelled[key] for key in spelled if key not in _LEFT_OUT}
-    return found
+        tree["scenario"] = {key: spelled[key] for key in spelled if key not in _LEFT_OUT}
+    return tree
 
 
 def resolved_yaml(file: StudyFile) -> str:
@@ -223,19 +221,19 @@ def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
     base = named.tree
     if optional:  # proofs rule out robust rules and the fidelity `learning`
         base.pop("proof", None)
-    merged = _merged({key: base[key] for key in base if key not in _OWNED}, changes)
+    merged = _merge({key: base[key] for key in base if key not in _OWNED}, changes)
     if not isinstance(merged, dict):
         raise ScenarioError(f"{document.file}: scenario: expected keys, found {kind_of(merged)}")
     return merged
 
 
-def _merged(below: Tree, above: Tree) -> Tree:
+def _merge(below: Tree, above: Tree) -> Tree:
     """Lay a tree over another: keys of both from above, unless they make it another kind."""
     if not isinstance(below, dict) or not isinstance(above, dict):
         return above
     if any(key in above and above[key] != below.get(key) for key in _KINDS):
         return above
-    found = dict(below)
+    merged = dict(below)
     for key, value in above.items():
-        found[key] = _merged(below[key], value) if key in below else value
-    return found
+        merged[key] = _merge(below[key], value) if key in below else value
+    return merged

@@ -55,7 +55,7 @@ def rate_interval(
         method: ``wilson`` has the confidence on average, ``clopper-pearson`` at every rate.
 
     Raises:
-        StudyError: The counts or the confidence are none.
+        StudyError: The counts or the confidence are out of range.
     """
     _check(held, count, confidence)
     if count == 0:
@@ -85,7 +85,7 @@ def highest_rate(seen: int, count: int, confidence: float) -> float:
         confidence: Above 0 and below 1.
 
     Raises:
-        StudyError: The counts or the confidence are none.
+        StudyError: The counts or the confidence are out of range.
     """
     _check(seen, count, confidence)
     if seen == count:
@@ -114,7 +114,7 @@ def paired_rates_interval(
         confidence: Above 0 and below 1.
 
     Raises:
-        StudyError: The counts or the confidence are none.
+        StudyError: The counts or the confidence are out of range.
     """
     count = both + first + second + neither
     _check(both, count, confidence)
@@ -153,7 +153,7 @@ def clustered_interval(held: Sequence[int], counts: Sequence[int], confidence: f
         confidence: Above 0 and below 1.
 
     Raises:
-        StudyError: The counts or the confidence are none.
+        StudyError: The counts or the confidence are out of range.
     """
     for each, count in zip(held, counts, strict=True):
         _check(each, count, confidence)
@@ -187,7 +187,7 @@ def mean_interval(
         most: The upper bound of values that lie between 0 and a bound.
 
     Raises:
-        StudyError: The confidence is none.
+        StudyError: The confidence is out of range.
     """
     _check(0, 0, confidence)
     if len(values) < 2:
@@ -227,7 +227,7 @@ def quantile_interval(
         value; and the interval, None where there are too few values for the confidence.
 
     Raises:
-        StudyError: The quantile or the confidence is none.
+        StudyError: The quantile or the confidence is out of range.
     """
     _check(0, 0, confidence)
     if not 0 < quantile < 1:
@@ -241,8 +241,8 @@ def quantile_interval(
     estimate = float(taken[ceil(round(quantile * len(values), 9)) - 1])
     # By ranks, so that infinite values are as good as others.
     ranks = np.arange(len(values), dtype=np.float64)
-    found = quantile_test(ranks, p=quantile).confidence_interval
-    low, high = cast("Callable[[float], tuple[float, float]]", found)(confidence)
+    interval_at = quantile_test(ranks, p=quantile).confidence_interval
+    low, high = cast("Callable[[float], tuple[float, float]]", interval_at)(confidence)
     if isnan(low) or isnan(high):
         return estimate, None
     return estimate, Interval(float(taken[int(low)]), float(taken[int(high)]))
@@ -262,7 +262,7 @@ def rate_sequence(held: int, count: int, confidence: float) -> Interval:
         confidence: Above 0 and below 1.
 
     Raises:
-        StudyError: The counts or the confidence are none.
+        StudyError: The counts or the confidence are out of range.
     """
     _check(held, count, confidence)
     if count == 0:
@@ -283,7 +283,7 @@ def decide(held: int, count: int, level: float, error: float) -> Decision | None
         error: The chance, over all numbers of replications together, of a wrong answer.
 
     Raises:
-        StudyError: The counts or the error are none.
+        StudyError: The counts or the error are out of range.
     """
     _check(held, count, 1 - error)
     if count == 0 or _evidence(held, count, level) < -log(error):
@@ -309,7 +309,7 @@ class Located:
     """The least number with which it is broken; None if none that was looked at breaks it."""
 
 
-def next_probe(known: Mapping[int, Decision], first: int, last: int) -> Probe | Located:
+def next_probe(decisions: Mapping[int, Decision], first: int, last: int) -> Probe | Located:
     """The next number to try between `first` and `last`, or the located threshold.
 
     Bisection assumes that a property that breaks with f faulty hospitals also breaks with more. It
@@ -318,7 +318,7 @@ def next_probe(known: Mapping[int, Decision], first: int, last: int) -> Probe | 
     Raises:
         StudyError: What is known contradicts itself: held above broken.
     """
-    bounds = bounds_of(known)
+    bounds = bounds_of(decisions)
     low = first - 1 if bounds.held is None else max(bounds.held, first - 1)
     high = last + 1 if bounds.broken is None else min(bounds.broken, last + 1)
     if high - low > 1:
@@ -326,14 +326,14 @@ def next_probe(known: Mapping[int, Decision], first: int, last: int) -> Probe | 
     return bounds
 
 
-def bounds_of(known: Mapping[int, Decision]) -> Located:
+def bounds_of(decisions: Mapping[int, Decision]) -> Located:
     """The greatest number that is known to hold, the least that is known to be broken.
 
     Raises:
         StudyError: The first is not below the second.
     """
-    held = max((each for each, found in known.items() if found == "held"), default=None)
-    broken = min((each for each, found in known.items() if found == "broken"), default=None)
+    held = max((each for each, outcome in decisions.items() if outcome == "held"), default=None)
+    broken = min((each for each, outcome in decisions.items() if outcome == "broken"), default=None)
     if held is not None and broken is not None and held > broken:
         raise StudyError(
             f"expected a property that, once broken, stays broken; found it broken with {broken} "
@@ -377,10 +377,10 @@ def _evidence(held: int, count: int, rate: float) -> float:
     """The logarithm of the mixture of likelihood ratios against a rate."""
     lost = count - held
     mixture = _log_beta(held + _PRIOR, lost + _PRIOR) - _log_beta(_PRIOR, _PRIOR)
-    chance = (held * log(rate) if held and rate else -inf if held else 0.0) + (
+    log_likelihood = (held * log(rate) if held and rate else -inf if held else 0.0) + (
         lost * log(1 - rate) if lost and rate < 1 else -inf if lost else 0.0
     )
-    return mixture - chance
+    return mixture - log_likelihood
 
 
 def _log_beta(first: float, second: float) -> float:

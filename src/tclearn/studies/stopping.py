@@ -18,9 +18,9 @@ class Fixed:
     """A number of replications."""
 
     least: int
-    """The number."""
+    """The number of replications."""
     most: int
-    """The same."""
+    """Equal to `least`."""
 
     def enough(self, hits: int, count: int) -> bool:
         """Whether all are there."""
@@ -34,7 +34,7 @@ class Precise:
     least: int
     """The fewest replications."""
     most: int
-    """The most."""
+    """The most replications."""
     precision: float
     """Half the width of the interval."""
     confidence: float
@@ -53,11 +53,11 @@ class Decided:
     """Until it is known whether a rate is above a level or below it."""
 
     least: int
-    """With fewer it cannot be known."""
+    """The fewest replications that can decide it."""
     most: int
-    """The most."""
+    """The most replications."""
     level: float
-    """The level."""
+    """The rate that separates held from broken."""
     error: float
     """The chance of a wrong answer."""
 
@@ -73,7 +73,7 @@ class Unbroken:
     least: int
     """So many are needed, unless one is violated."""
     most: int
-    """The same."""
+    """Equal to `least`."""
 
     def enough(self, hits: int, count: int) -> bool:
         """Whether there is a violation, or there are no more replications."""

@@ -32,7 +32,7 @@ SUMMARY_FILE: Final = "study.json"
 STUDY_FILE: Final = "study.yaml"
 """The effective study, every default spelled out."""
 RESULTS_FILE: Final = "results.json"
-"""The results."""
+"""The summary of all cells, written when the study finishes."""
 CELLS_FOLDER: Final = "cells"
 """A file for each cell that is done."""
 PARTS_FOLDER: Final = "parts"
@@ -170,16 +170,16 @@ class StudyDirectory(ResultDirectory):
         if data is None:
             return {}
         first, *rest = data.splitlines(keepends=True) or [b""]
-        found: dict[int, bytes] = {}
+        lines_by_index: dict[int, bytes] = {}
         if first == header(cell, identity):
             for line in rest:
                 index = _index(line)
                 if index is not None and _is_replica(cell, index, line):
-                    found[index] = line
-        whole = header(cell, identity) + b"".join(found.values())
+                    lines_by_index[index] = line
+        whole = header(cell, identity) + b"".join(lines_by_index.values())
         if whole != data:
             self.write(f"{PARTS_FOLDER}/{path.name}", whole)
-        return found
+        return lines_by_index
 
     def tidy(self) -> None:
         """Remove the folder of parts if nothing is in it."""
@@ -220,18 +220,18 @@ def read_json(path: Path) -> dict[str, Any] | None:
     """Return an object from a file; None if there is no such file.
 
     Raises:
-        StoreError: It cannot be read, or is none.
+        StoreError: It cannot be read, or is not a JSON object.
     """
     data = _read(path, SUMMARY_SIZE_MAX)
     if data is None:
         return None
     try:
-        found = json.loads(data)
+        content = json.loads(data)
     except (ValueError, RecursionError):
-        found = None
-    if not isinstance(found, dict):
+        content = None
+    if not isinstance(content, dict):
         raise StoreError(f"{path} is damaged: it is not a JSON object")
-    return found
+    return content
 
 
 def as_json(value: Mapping[str, Any]) -> bytes:

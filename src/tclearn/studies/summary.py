@@ -13,7 +13,7 @@ from .store import StudyDirectory
 from .thresholds import Seen, seen, threshold_result
 
 
-def _rows(directory: StudyDirectory, cell: Cell, identity: str) -> Rows | None:
+def _read_rows(directory: StudyDirectory, cell: Cell, identity: str) -> Rows | None:
     lines = directory.done(cell, identity)
     return None if lines is None else [json.loads(line) for line in lines]
 
@@ -28,11 +28,11 @@ def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> Stud
     thresholds: list[ThresholdResult] = []
     breached: list[Breach] = []
     planned = [] if plan.searches else [cell for each in plan.families for cell in each.cells()]
-    compared = Comparisons(planned, lambda cell: _rows(directory, cell, identity) or ())
+    compared = Comparisons(planned, lambda cell: _read_rows(directory, cell, identity) or ())
     for family in plan.families:
         probes: dict[int, Seen] = {}
         for cell in family.cells():
-            rows = _rows(directory, cell, identity)
+            rows = _read_rows(directory, cell, identity)
             if rows is None:
                 continue
             cells.append(cell_result(cell, family, rows, compared.reference(cell)))

@@ -42,7 +42,7 @@ class Notation:
 def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     """Yield the thresholds or estimates, the expectations, and where the files are."""
     if results.worst and (axis := results.question.worst_over):
-        yield from (_worst(results, axis), "")
+        yield from (_tabulate_worst(results, axis), "")
     if results.thresholds:
         yield threshold_table(results, ROW_COUNT_MAX)
     else:
@@ -51,7 +51,7 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         yield dim(f"and {hidden} more in the results")
     if provisional := [each for each in results.thresholds if each.provisional]:
         yield unsure("?"), f": no run failed, but termination is {provisional[0].provisional}"
-    bounds = [_bound(each) for each in results.thresholds if not each.provisional]
+    bounds = [_describe_limit(each) for each in results.thresholds if not each.provisional]
     if any(each.startswith("at most") for each in bounds):
         confidence = percent_of_one(results.question.confidence, 0)
         yield (
@@ -60,8 +60,8 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         )
     if any("distinct" in each for each in bounds):
         yield "distinct runs: too few to bound a rate; 'question.adversaries' adds attacks"
-    yield from _attacks(results)
-    yield from ("", *_violations(results, directory))
+    yield from _tabulate_attacks(results)
+    yield from ("", *_list_violations(results, directory))
     for outcome in results.expectations:
         unmet = unsure("open   ") if outcome.undecided else bad("not met")
         mark = good("met    ") if outcome.met else unmet
@@ -75,20 +75,20 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
 
 
-def _violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
+def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
     """Where safety was violated, and the command that shows the run."""
-    found = [
-        (cell, of, seen)
+    violated = [
+        (cell, of, counts)
         for cell in results.cells
-        for of, seen in cell.violations.items()
-        if seen["count"] and seen["first"]
+        for of, counts in cell.violations.items()
+        if counts["count"] and counts["first"]
     ]
-    for cell, of, seen in found[:VIOLATION_COUNT_MAX]:
-        words = ["tclearn", "study", str(directory), "--show", cell.id, str(seen["first"][0])]
-        often = f"{seen['count']} of {seen['replications']} runs"
+    for cell, of, counts in violated[:VIOLATION_COUNT_MAX]:
+        words = ["tclearn", "study", str(directory), "--show", cell.id, str(counts["first"][0])]
+        often = f"{counts['count']} of {counts['replications']} runs"
         yield bad(of), f" violated in {often}: {command_line(words)}"
-    if len(found) > VIOLATION_COUNT_MAX:
-        yield dim(f"and in {len(found) - VIOLATION_COUNT_MAX} more cells: the results name them")
+    if len(violated) > VIOLATION_COUNT_MAX:
+        yield dim(f"and in {len(violated) - VIOLATION_COUNT_MAX} more cells: the results name them")
 
 
 def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
@@ -97,21 +97,21 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
     sized = "hospitals" not in names
     rows = [
         (
-            *(_label(each.axes[name]) for name in names),
+            *(_format_label(each.axes[name]) for name in names),
             *([or_dash(each.hospitals)] if sized else []),
             each.of,
             or_dash(each.held) + ("?" if each.provisional else ""),
             or_dash(each.broken),
-            "" if each.theory_interval is None else _theory(*each.theory_interval),
-            _agreement(each),
+            "" if each.theory_interval is None else _format_theory(*each.theory_interval),
+            _describe_agreement(each),
         )
         for each in results.thresholds[:rows_max]
     ]
-    axes = [*map(_heading, names), *(["n"] if sized else [])]
+    axes = [*map(_shorten_axis, names), *(["n"] if sized else [])]
     return Table([*axes, "of", "holds", "breaks", "theory", ""], rows)
 
 
-def _attacks(results: StudyFacts) -> Iterator[Part]:
+def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
     """The attacks on safety at the largest tolerated number, and their coverage."""
     tried = [
         (each.axes, probe)
@@ -125,32 +125,34 @@ def _attacks(results: StudyFacts) -> Iterator[Part]:
     guided = _GUIDED if any(probe.get("guided") for _, probe in tried) else {}
     rows = [
         (
-            *(_label(axes[name]) for name in names),
+            *(_format_label(axes[name]) for name in names),
             *map(str, (probe["faulty"], probe["replications"], probe["distinct"])),
             *(or_dash((probe.get("guided") or {}).get(key)) for key in guided),
         )
         for axes, probe in tried
     ]
     yield from ("", "attacks on safety:")
-    yield Table([*map(_heading, names), "faulty", "attacks", "distinct", *guided.values()], rows)
+    yield Table(
+        [*map(_shorten_axis, names), "faulty", "attacks", "distinct", *guided.values()], rows
+    )
 
 
-def _worst(results: StudyFacts, axis: str) -> Table:
+def _tabulate_worst(results: StudyFacts, axis: str) -> Table:
     """The worst value over one axis, which an attacker would choose."""
     names = [each.name for each in results.axes if each.name != axis]
     rows = [
         (
-            *(_label(each["axes"].get(name)) for name in (*names, axis)),
+            *(_format_label(each["axes"].get(name)) for name in (*names, axis)),
             _format_value(each["value"], each["of"]),
             _format_interval(each["low"], each["high"], each["of"], _TERMINAL),
         )
         for each in results.worst[:ROW_COUNT_MAX]
     ]
     heads = (f"worst {axis}", results.question.of or "value", "interval, on held-out seeds")
-    return Table([*map(_heading, names), *heads], rows)
+    return Table([*map(_shorten_axis, names), *heads], rows)
 
 
-def _bound(threshold: ThresholdResult) -> str:
+def _describe_limit(threshold: ThresholdResult) -> str:
     """The evidence at the largest tolerated number, where one failure decides."""
     probe = threshold.held_probe
     if probe is None or "at_most" not in probe:
@@ -158,14 +160,14 @@ def _bound(threshold: ThresholdResult) -> str:
     return limit_words(probe["at_most"], probe.get("distinct"))
 
 
-def _theory(held: int | None, broken: int | None) -> str:
+def _format_theory(held: int | None, broken: int | None) -> str:
     if broken is None:
         return "never"
     return f"{'-' if held is None else held} | {broken}"
 
 
-def _agreement(threshold: ThresholdResult) -> Text:
-    bound = _bound(threshold)
+def _describe_agreement(threshold: ThresholdResult) -> Text:
+    bound = _describe_limit(threshold)
     if not threshold.decided and threshold.agrees is None:
         verdict = unsure(threshold.note)
     elif threshold.agrees is None:
@@ -188,7 +190,7 @@ def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
         for of, heading in BESIDE.get(question.of or "", {}).items()
         if all("mean" in cell.measures.get(of, {}) for cell in cells)  # old results lack some
     }
-    columns = [*map(_heading, names), "of", _estimate_heading(question)]
+    columns = [*map(_shorten_axis, names), "of", _name_estimate(question)]
     columns.append(f"{percent_of_one(question.confidence, 0)} interval")
     columns += [f"minus {named(question.against)}, paired"] if is_paired else []
     columns += [*baselines.values(), *(["theory"] if has_theory else []), "replications"]
@@ -206,7 +208,7 @@ def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
             numbers.append("" if estimate.theory is None else notation.value(estimate.theory, of))
         rows.append(
             [
-                *(_label(cell.axes[name]) for name in names),
+                *(_format_label(cell.axes[name]) for name in names),
                 notation.measure(of),
                 *(Span(each, number=True) if notation.right_aligned else each for each in numbers),
                 Span(str(cell.replications), number=True),
@@ -215,7 +217,7 @@ def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
     return Table(columns, rows)
 
 
-def _estimate_heading(question: QuestionAsked) -> str:
+def _name_estimate(question: QuestionAsked) -> str:
     match question.kind:
         case "rate" | "threshold":
             return f"rate of {question.status}"
@@ -259,9 +261,9 @@ def _format_value(number: float | None, of: str) -> str:
 _TERMINAL = Notation(measure=str, value=_format_value, right_aligned=False)
 
 
-def _label(label: object) -> str:
+def _format_label(label: object) -> str:
     return str(label).lower() if isinstance(label, bool) else str(label)
 
 
-def _heading(axis: str) -> str:
+def _shorten_axis(axis: str) -> str:
     return axis.rpartition(".")[2]

@@ -28,9 +28,9 @@ class Task:
     fault: Mapping[str, Any] | None = None
     """The fault of each faulty hospital, without its name."""
     faulty: int = 0
-    """Their number."""
+    """The number of faulty hospitals."""
     placement: Placement = "last"
-    """Their placement."""
+    """How the faulty hospitals are chosen."""
     good_ppm: int = 1_000_000
     """How likely an honest hospital accepts a good candidate, where nothing is trained."""
     poisoned_ppm: int = 0

@@ -51,15 +51,15 @@ _Rule = Power | Literal["nothing"]
 def family_theory(family: Family) -> Located | None:
     """Between which of a family's numbers of faulty hospitals theory has its threshold."""
     question, counts = family.question, family.counts or ()
-    rate = _line_of(family.task, question)
-    return None if rate is None else _located(rate, question.level, min(counts), max(counts))
+    rate = _predict_task(family.task, question)
+    return None if rate is None else _locate(rate, question.level, min(counts), max(counts))
 
 
 def theory_of(cell: Cell) -> float | None:
     """The rate of a cell's status, or the mean of a price; None where theory has none."""
     if cell.question.of in PRICED:
-        return _price(cell.task, cell.question.of)
-    rate = _line_of(cell.task, cell.question)
+        return _predict_price(cell.task, cell.question.of)
+    rate = _predict_task(cell.task, cell.question)
     return None if rate is None else rate(cell.task.faulty)
 
 
@@ -75,9 +75,9 @@ def chance_theory(
     `scenario` has no faulty hospitals yet. `fault` is as in a file, without a hospital's name.
 
     Raises:
-        StudyError: The fault is none.
+        StudyError: The fault is invalid.
     """
-    quorums, rule = quorums_of(scenario), _rule_of_given(scenario, of, fault, verdicts)
+    quorums, rule = quorums_of(scenario), _find_rule_for_given(scenario, of, fault, verdicts)
     if rule is None:
         return None
     return survival(
@@ -85,7 +85,7 @@ def chance_theory(
         scenario.hospitals,
         scenario.tags,
         lambda faulty: _survives(rule, quorums, faulty),
-        lambda count: _at_random(rule, quorums, count),
+        lambda count: _predict_random_placement(rule, quorums, count),
     )
 
 
@@ -98,7 +98,7 @@ def verdicts_hide_forks(scenario: Scenario, of: str) -> bool:
     return of == "agreement" and is_scp and quorums_of(scenario).common is None
 
 
-def _healed(task: Task) -> Scenario:
+def _heal_network(task: Task) -> Scenario:
     """The scenario as theory sees it: a deadline in timeouts does not count the time before GST."""
     scenario = task.scenario
     if task.spare_timeouts is None or scenario.network.gst_us is None:
@@ -111,28 +111,28 @@ def _healed(task: Task) -> Scenario:
     return scenario.model_copy(update={"network": network})
 
 
-def _located(rate: _Rate, level: float, first: int, last: int) -> Located | None:
+def _locate(rate: _Rate, level: float, first: int, last: int) -> Located | None:
     held: int | None = None
     for count in range(first, last + 1):
-        found = rate(count)
-        if found is None:
+        survival_rate = rate(count)
+        if survival_rate is None:
             return None
-        if found <= level and found < 1:
+        if survival_rate <= level and survival_rate < 1:
             return Located(held, count)
         held = count
     return Located(held, None)
 
 
-def _line_of(task: Task, question: Question) -> _Rate | None:
+def _predict_task(task: Task, question: Question) -> _Rate | None:
     """The rate at each number of faulty hospitals, or groups, of a task."""
     unknown = task.fault is None and not task.adversaries
     if unknown or task.fidelity != "protocol" or question.status != "held":
         return None
-    scenario, verdicts = _healed(task), Verdicts(task.good_ppm, task.poisoned_ppm)
+    scenario, verdicts = _heal_network(task), Verdicts(task.good_ppm, task.poisoned_ppm)
     if (chance := task.chance) is not None:
         return lambda _: chance_theory(scenario, question.of, task.fault or {}, chance, verdicts)
     if (by := task.by) is not None:
-        rule = _rule_of_given(scenario, question.of, task.fault or {}, verdicts)
+        rule = _find_rule_for_given(scenario, question.of, task.fault or {}, verdicts)
         if rule is None or task.placement == "random":
             return None
 
@@ -142,7 +142,7 @@ def _line_of(task: Task, question: Question) -> _Rate | None:
             return None if survives is None else float(survives)
 
         return of_groups
-    rate = _line(scenario, question.of, task.fault, task.placement, verdicts)
+    rate = _predict_by_count(scenario, question.of, task.fault, task.placement, verdicts)
     return None if rate is None else lambda count: rate(_in_time(task, count))
 
 
@@ -150,7 +150,7 @@ def _in_time(task: Task, count: int) -> int:
     return count if task.corruption is None else min(count, task.corruption.in_time)
 
 
-def _price(task: Task, of: str) -> float | None:
+def _predict_price(task: Task, of: str) -> float | None:
     """The price of a split by its closed form: m = 2T - n are bribed, and all are convicted."""
     utilities, quorums = task.incentives, quorums_of(task.scenario)
     is_split = (task.fault or {}).get("kind") == SPLIT and not (task.by or task.chance)
@@ -165,21 +165,21 @@ def _price(task: Task, of: str) -> float | None:
     return max(0.0, utilities.gain / needed - utilities.bribe - utilities.reward)
 
 
-def _rule_of_given(
+def _find_rule_for_given(
     scenario: Scenario, of: str, fault: Mapping[str, object], verdicts: Verdicts
 ) -> _Rule | None:
     """The rule that breaks a property if a split cannot choose its own hospitals."""
     if not _is_plain(scenario):
         return None
-    quorums, parsed = quorums_of(scenario), _parsed(fault, scenario)
+    quorums, parsed = quorums_of(scenario), _parse_fault(fault, scenario)
     if of != "agreement":
-        return _rule(scenario, of, quorums, parsed, verdicts)
+        return _find_rule(scenario, of, quorums, parsed, verdicts)
     if isinstance(parsed, Split):
         return "split"
-    return None if _agreement(quorums, parsed) is None else "nothing"
+    return None if _predict_agreement(quorums, parsed) is None else "nothing"
 
 
-def _line(
+def _predict_by_count(
     scenario: Scenario,
     of: str,
     fault: Mapping[str, object] | None,
@@ -190,18 +190,18 @@ def _line(
     if not _is_plain(scenario):
         return None
     quorums = quorums_of(scenario)
-    parsed = None if fault is None else _parsed(fault, scenario)
+    parsed = None if fault is None else _parse_fault(fault, scenario)
     if of == "accountability":
         return lambda _: 1.0
     if of == "agreement":
-        return _agreement(quorums, parsed)
+        return _predict_agreement(quorums, parsed)
     if fault is None or parsed is None:
         return None
-    rule = _rule(scenario, of, quorums, parsed, verdicts)
+    rule = _find_rule(scenario, of, quorums, parsed, verdicts)
     if rule is None:
         return None
     if placement == "random":
-        return lambda count: _at_random(rule, quorums, count)
+        return lambda count: _predict_random_placement(rule, quorums, count)
     order = place(len(scenario.hospitals), scenario, placement, purpose_of(fault))
     return lambda count: float(bool(_survives(rule, quorums, frozenset(order[:count]))))
 
@@ -213,21 +213,21 @@ def _is_plain(scenario: Scenario) -> bool:
     return quiet and all(isinstance(each, Poison) for each in scenario.faults)
 
 
-def _parsed(fault: Mapping[str, object], scenario: Scenario) -> Fault:
+def _parse_fault(fault: Mapping[str, object], scenario: Scenario) -> Fault:
     """The fault of the first hospital.
 
     Raises:
-        StudyError: It is none.
+        StudyError: The fault is invalid.
     """
     try:
         return _FAULT.validate_python(filled(fault, scenario.hospitals[:1])[0])
     except ValidationError as error:
-        found = error.errors()[0]
-        where = ".".join(map(str, found["loc"]))
-        raise StudyError(f"faulty.fault: expected a fault, found {where}: {found['msg']}") from None
+        first = error.errors()[0]
+        where = ".".join(map(str, first["loc"]))
+        raise StudyError(f"faulty.fault: expected a fault, found {where}: {first['msg']}") from None
 
 
-def _agreement(quorums: Quorums, fault: Fault | None) -> _Rate | None:
+def _predict_agreement(quorums: Quorums, fault: Fault | None) -> _Rate | None:
     """Agreement breaks only if enough hospitals equivocate."""
     needed = quorums.fewest_splitting
     if needed is None:
@@ -239,11 +239,11 @@ def _agreement(quorums: Quorums, fault: Fault | None) -> _Rate | None:
     return None
 
 
-def _rule(
+def _find_rule(
     scenario: Scenario, of: str, quorums: Quorums, fault: Fault, verdicts: Verdicts
 ) -> _Rule | None:
     """The rule by which faulty hospitals break a property."""
-    wanted = _wanted(scenario, verdicts)
+    wanted = _find_common_verdicts(scenario, verdicts)
     if wanted is None:
         return None  # honest hospitals judge by chance
     stops = (isinstance(fault, Silence) and fault.from_round == 1) or (
@@ -265,9 +265,9 @@ def _survives(rule: _Rule, quorums: Quorums, faulty: frozenset[NodeId]) -> bool 
     return None if breaks is None else not breaks
 
 
-def _wanted(scenario: Scenario, verdicts: Verdicts) -> frozenset[bool] | None:
+def _find_common_verdicts(scenario: Scenario, verdicts: Verdicts) -> frozenset[bool] | None:
     """The common verdict of all honest hospitals; None if they may differ."""
-    found: set[bool] = set()
+    outcomes: set[bool] = set()
     leaders = sorted(scenario.hospitals, key=natural)
     for slot in range(1, scenario.rounds + 1):
         leader = leaders[(slot - 1) % len(leaders)]
@@ -280,11 +280,11 @@ def _wanted(scenario: Scenario, verdicts: Verdicts) -> frozenset[bool] | None:
         ppm = verdicts.poisoned_ppm if poisoned else verdicts.good_ppm
         if ppm not in (0, PPM):
             return None
-        found.add(ppm == PPM)
-    return frozenset(found)
+        outcomes.add(ppm == PPM)
+    return frozenset(outcomes)
 
 
-def _at_random(rule: _Rule, quorums: Quorums, faulty: int) -> float | None:
+def _predict_random_placement(rule: _Rule, quorums: Quorums, faulty: int) -> float | None:
     """The fraction of all placings that a property survives; None if they cannot be counted."""
     breaking = 0.0 if rule == "nothing" else quorums.share_that_can(rule, faulty)
     return None if breaking is None else 1 - breaking

@@ -55,12 +55,12 @@ def seen(cell: Cell, rows: Rows) -> Seen:
     violated = [row for row in rows if cell.question.fails(row[of])]
     searches = [row["coverage"] for row in rows if "coverage" in row]
     attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
-    found = Counter(row["adversary"] for row in violated if "adversary" in row)
+    violations = Counter(row["adversary"] for row in violated if "adversary" in row)
     return Seen(
         hits=hits_in(rows, cell.question),
         count=len(rows),
         first=violated[0]["replication"] if violated else None,
-        tried={name: (found[name], count) for name, count in sorted(attacks.items())},
+        tried={name: (violations[name], count) for name, count in sorted(attacks.items())},
         distinct=distinct_runs(rows, of) if cell.question.breaks_once else None,
         guided=max(searches, key=lambda each: each["runs"], default=None),
     )
@@ -69,20 +69,20 @@ def seen(cell: Cell, rows: Rows) -> Seen:
 def threshold_result(family: Family, probes: Mapping[int, Seen]) -> ThresholdResult:
     """Return where a property breaks, from probes by number of faulty hospitals."""
     counts = family.counts or ()
-    known: dict[int, Decision] = {}
+    decisions: dict[int, Decision] = {}
     undecided = []
     for faulty, probe in sorted(probes.items()):
-        found = decision(family, probe.hits, probe.count)
-        if found is None:
+        outcome = decision(family, probe.hits, probe.count)
+        if outcome is None:
             undecided.append(faulty)
         else:
-            known[faulty] = found
-    bounds, note = _bounds(known, counts)
+            decisions[faulty] = outcome
+    bounds, note = _find_bracket(decisions, counts)
     undecided = [each for each in undecided if _matters(each, bounds)]
     if undecided:
-        note = f"not decided with {_listed(undecided)} faulty within the replications"
+        note = f"not decided with {_join_numbers(undecided)} faulty within the replications"
     if family.question.breaks_once:
-        note = _failure_note(family, probes, bounds)
+        note = _describe_failures(family, probes, bounds)
     expected = family_theory(family)
     agrees = None
     if expected is not None and not undecided:
@@ -107,12 +107,14 @@ def threshold_result(family: Family, probes: Mapping[int, Seen]) -> ThresholdRes
         theory_interval=None if expected is None else [expected.held, expected.broken],
         agrees=agrees,
         decided=decided,
-        provisional=_runs_lacking(family, probes, bounds.held),
+        provisional=_explain_provisional(family, probes, bounds.held),
         note=note,
         confidence=family.question.confidence,
         replications=sum(probe.count for probe in probes.values()),
-        probes=[_probe(family, faulty, found) for faulty, found in sorted(probes.items())],
-        tried=_all_tried(probes.values()),
+        probes=[
+            _summarise_probe(family, faulty, probe) for faulty, probe in sorted(probes.items())
+        ],
+        tried=_total_attacks(probes.values()),
     )
 
 
@@ -121,7 +123,9 @@ def _required_rate(family: Family) -> float:
     return TERMINATION_RATE if is_small else TERMINATION_RATE_LARGE
 
 
-def _runs_lacking(family: Family, probes: Mapping[int, Seen], held: int | None) -> str | None:
+def _explain_provisional(
+    family: Family, probes: Mapping[int, Seen], held: int | None
+) -> str | None:
     """Why termination is not shown to hold with `held` faulty hospitals, although no run failed."""
     question = family.question
     if not question.breaks_once or question.of in SAFETY or held is None:
@@ -137,31 +141,31 @@ def _runs_lacking(family: Family, probes: Mapping[int, Seen], held: int | None) 
     )
 
 
-def _probe(family: Family, faulty: int, found: Seen) -> ProbeResult:
+def _summarise_probe(family: Family, faulty: int, counts: Seen) -> ProbeResult:
     question = family.question
-    held = found.count - found.hits if question.breaks_once else found.hits
-    interval = rate_of(question.of, question, held, found.count, sequential=stops_early(family))
+    held = counts.count - counts.hits if question.breaks_once else counts.hits
+    interval = rate_of(question.of, question, held, counts.count, sequential=stops_early(family))
     probe: ProbeResult = {
         "faulty": faulty,
         "held": held,
-        "replications": found.count,
+        "replications": counts.count,
         "low": interval.low,
         "high": interval.high,
     }
     if not question.breaks_once:
         return probe
-    most = found.highest_rate(question.confidence)
+    most = counts.highest_rate(question.confidence)
     return {
         **probe,
-        "violations": found.hits,
+        "violations": counts.hits,
         "at_most": most,
-        "first": found.first,
-        "distinct": found.distinct,
-        "guided": None if found.guided is None else dict(found.guided),
+        "first": counts.first,
+        "distinct": counts.distinct,
+        "guided": None if counts.guided is None else dict(counts.guided),
     }
 
 
-def _failure_note(family: Family, probes: Mapping[int, Seen], bounds: Located) -> str:
+def _describe_failures(family: Family, probes: Mapping[int, Seen], bounds: Located) -> str:
     """The evidence on both sides of the first violation, and the option that shows it."""
     words = []
     if bounds.held is not None:
@@ -182,25 +186,25 @@ def limit_words(at_most: float, distinct: int | None) -> str:
     return plural(distinct, "distinct run")
 
 
-def _all_tried(probes: Iterable[Seen]) -> dict[str, AttackCounts]:
+def _total_attacks(probes: Iterable[Seen]) -> dict[str, AttackCounts]:
     """By adversary of the portfolio: how many attacks there were, and how many violated it."""
-    found: dict[str, AttackCounts] = {}
+    totals: dict[str, AttackCounts] = {}
     for probe in probes:
         for name, (violations, count) in probe.tried.items():
-            before = found.setdefault(name, {"attacks": 0, "violations": 0})
+            before = totals.setdefault(name, {"attacks": 0, "violations": 0})
             before["attacks"] += count
             before["violations"] += violations
-    return found
+    return totals
 
 
-def _bounds(known: Mapping[int, Decision], counts: Sequence[int]) -> tuple[Located, str]:
+def _find_bracket(decisions: Mapping[int, Decision], counts: Sequence[int]) -> tuple[Located, str]:
     """The numbers between which the property breaks, and a note."""
     try:
-        bounds = bounds_of(known)
+        bounds = bounds_of(decisions)
     except StudyError:
         # With `search: every` a property may hold again; its first break counts.
-        broken = min(each for each, found in known.items() if found == "broken")
-        below = [each for each, found in known.items() if found == "held" and each < broken]
+        broken = min(each for each, outcome in decisions.items() if outcome == "broken")
+        below = [each for each, outcome in decisions.items() if outcome == "held" and each < broken]
         return Located(max(below, default=None), broken), "broken, and held again with more"
     if bounds.broken is None and bounds.held == max(counts):
         return bounds, f"never broken, with up to {max(counts)} faulty"
@@ -214,12 +218,14 @@ def _matters(undecided: int, bounds: Located) -> bool:
     return bounds.broken is None or undecided < bounds.broken
 
 
-def _agree(found: Located, expected: Located) -> bool:
+def _agree(measured: Located, expected: Located) -> bool:
     """Whether theory's threshold lies where the study's does: with steps, in between."""
-    held_below = found.held is None or (expected.held is not None and found.held <= expected.held)
-    if found.broken is None:
+    held_below = measured.held is None or (
+        expected.held is not None and measured.held <= expected.held
+    )
+    if measured.broken is None:
         return held_below and expected.broken is None
-    return held_below and expected.broken is not None and expected.broken <= found.broken
+    return held_below and expected.broken is not None and expected.broken <= measured.broken
 
 
 def _missed_rare_failures(family: Family, probes: Mapping[int, Seen]) -> bool:
@@ -233,5 +239,5 @@ def _missed_rare_failures(family: Family, probes: Mapping[int, Seen]) -> bool:
     return True
 
 
-def _listed(numbers: Sequence[int]) -> str:
+def _join_numbers(numbers: Sequence[int]) -> str:
     return " and ".join(map(str, numbers))

@@ -118,13 +118,13 @@ def _attacks(scenario: Scenario) -> Iterator[tuple[str, _Attacked]]:
     timeline = coalition.data.timeline
     targets = _targets(timeline)
     notices = tuple(each for each in scenario.notices if not isinstance(each, Unlearn))
-    kept = scenario.model_copy(update={"notices": notices})
-    yield KEPT, _attack(kept, coalition, *targets)
+    with_notices = scenario.model_copy(update={"notices": notices})
+    yield KEPT, _attack(with_notices, coalition, *targets)
     if notices != scenario.notices:
         yield UNLEARNED, _attack(scenario, coalition, *targets)
     faults = tuple(each for each in scenario.faults if not isinstance(each, IgnoreConsent))
     data = CommittedData(_never_seen(timeline), scenario.hospitals, scenario.seed)
-    honest = kept.model_copy(update={"faults": faults})
+    honest = with_notices.model_copy(update={"faults": faults})
     yield RETRAINED, _attack(honest, replace(coalition, data=data), *targets)
 
 

@@ -31,7 +31,6 @@ class Job:
     def __init__(self, cell: Cell, rule: Rule, size: int) -> None:
         """Start a cell that is computed in batches of `size` replications."""
         self.cell = cell
-        """The cell."""
         self.rule = rule
         """When it has enough replications."""
         self.hits = 0
@@ -70,16 +69,16 @@ class Job:
             self.hits += hits_in(rows, self.cell.question)
             self.done = self.rule.enough(self.hits, self.count)
 
-    def recover(self, kept: Mapping[int, bytes]) -> int:
+    def recover(self, stored: Mapping[int, bytes]) -> int:
         """Take whole batches from what is kept of an earlier run; how many replications."""
-        number = found = 0
+        number = recovered = 0
         while (batch := self._batch(number)) is not None:
-            lines = [kept.get(index) for index in range(batch.first, batch.first + batch.count)]
+            lines = [stored.get(index) for index in range(batch.first, batch.first + batch.count)]
             if all(lines):
                 self.give(number, tuple(line for line in lines if line is not None))
-                found += batch.count
+                recovered += batch.count
             number += 1
-        return found
+        return recovered
 
     def lines(self) -> tuple[bytes, ...]:
         """The replications that were looked at, in order; later ones do not count."""
@@ -92,7 +91,7 @@ class Job:
 
 
 class Source(Protocol):
-    """Something that is to be found out, one job after the other."""
+    """A cell or a threshold search, which yields one job after the other."""
 
     family: Family
     """Of which cells."""
@@ -109,9 +108,7 @@ class Plain:
     """One cell with a fixed number of replications."""
 
     family: Family
-    """Of which it is."""
     cell: Cell
-    """The cell."""
     _done: bool = False
 
     def next(self) -> Cell | None:
@@ -139,16 +136,16 @@ class Search:
         counts = self.family.counts or ()
         if self.undecided:
             return None
-        found = next_probe(self.known, 0, len(counts) - 1)
-        return self.family.cell(counts[found.faulty]) if isinstance(found, Probe) else None
+        step = next_probe(self.known, 0, len(counts) - 1)
+        return self.family.cell(counts[step.faulty]) if isinstance(step, Probe) else None
 
     def learn(self, job: Job) -> None:
         """Take a cell that is done."""
-        found = decision(self.family, job.hits, job.count)
-        if found is None:
+        outcome = decision(self.family, job.hits, job.count)
+        if outcome is None:
             self.undecided = True
         else:
-            self.known[(self.family.counts or ()).index(job.cell.task.faulty)] = found
+            self.known[(self.family.counts or ()).index(job.cell.task.faulty)] = outcome
 
 
 @dataclass(slots=True)
@@ -173,7 +170,7 @@ class SafetyThresholdSearch:
 
 
 def sources_of(families: tuple[Family, ...]) -> Iterator[Source]:
-    """Yield all that is to be found out, in the order of the study."""
+    """Yield the cells and threshold searches, in the order of the study."""
     for family in families:
         if family.bisects:
             yield Search(family)

@@ -53,18 +53,18 @@ def fewest(formula: AtLeast) -> int:
 
 def satisfying_counts(formula: AtLeast, hospital_count: int) -> list[int]:
     """How many sets of 0, 1, 2 … hospitals satisfy a formula, which need not name all of them."""
-    counts = _counted(formula)
-    return _product(counts, _subsets(hospital_count - len(counts) + 1))
+    counts = _count_sets(formula)
+    return _multiply(counts, _subsets(hospital_count - len(counts) + 1))
 
 
-def _counted(formula: AtLeast) -> list[int]:
+def _count_sets(formula: AtLeast) -> list[int]:
     """The satisfying subsets of the hospitals that a formula names, counted by size."""
     # ways[j]: the sets that satisfy exactly j of the entries so far, counted by size.
     ways = [[0] * size + [count] for size, count in enumerate(_subsets(len(formula.members)))]
-    for won in map(_counted, formula.inner):
+    for won in map(_count_sets, formula.inner):
         lost = [total - each for total, each in zip(_subsets(len(won) - 1), won, strict=True)]
         ways = [
-            _sum(_product(same, lost), _product(one_less, won))
+            _sum(_multiply(same, lost), _multiply(one_less, won))
             for same, one_less in zip([*ways, [0]], [[0], *ways], strict=True)
         ]
     return _sum(*ways[formula.threshold :])
@@ -78,9 +78,9 @@ def _sum(*polynomials: Sequence[int]) -> list[int]:
     return [sum(terms) for terms in zip_longest(*polynomials, fillvalue=0)]
 
 
-def _product(one: Sequence[int], other: Sequence[int]) -> list[int]:
-    found = [0] * (len(one) + len(other) - 1)
+def _multiply(one: Sequence[int], other: Sequence[int]) -> list[int]:
+    coefficients = [0] * (len(one) + len(other) - 1)
     for index, first in enumerate(one):
         for offset, second in enumerate(other if first else ()):
-            found[index + offset] += first * second
-    return found
+            coefficients[index + offset] += first * second
+    return coefficients

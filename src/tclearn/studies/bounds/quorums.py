@@ -60,8 +60,8 @@ class Quorums:
             return satisfying_counts(formula, len(self._trust))[count] / total
         if total > _TRIED_MAX:
             return None
-        found = [self.can(power, set(each)) for each in combinations(self._trust, count)]
-        return None if None in found else found.count(True) / total
+        outcomes = [self.can(power, set(each)) for each in combinations(self._trust, count)]
+        return None if None in outcomes else outcomes.count(True) / total
 
     @cached_property
     def fewest_splitting(self) -> int | None:

@@ -82,13 +82,13 @@ def least_overlap(trust: Mapping[str, AtLeast], *, deletion: bool) -> int | None
     for row, (coefficients, _) in enumerate(rows):
         for column, coefficient in coefficients.items():
             matrix[row, column] = coefficient
-    found = milp(
+    solution = milp(
         np.isin(np.arange(size), list(liar.values())).astype(np.float64),
         integrality=np.ones(size, dtype=np.int64),
         bounds=Bounds(0, 1),
         constraints=LinearConstraint(matrix.tocsr(), [least for _, least in rows]),
         options={"node_limit": _BRANCHES_MAX},
     )
-    if found.status == _INFEASIBLE:
+    if solution.status == _INFEASIBLE:
         return len(trust) + 1
-    return round(found.fun or 0) if found.status == _OPTIMAL else None
+    return round(solution.fun or 0) if solution.status == _OPTIMAL else None

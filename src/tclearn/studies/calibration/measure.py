@@ -62,7 +62,7 @@ def calibrate(
         What was measured; None if it was stopped.
 
     Raises:
-        StudyError: The numbers are none; no candidate was judged that nobody poisoned; a worker
+        StudyError: A number is out of range, no unpoisoned candidate was judged, or a worker
             process ended.
         ScenarioError: The scenario cannot be run.
     """
@@ -76,7 +76,7 @@ def calibrate(
     for counts in _counted(replications, min(workers, runs), stopped):
         counted.append(counts)
         progress(len(counted))
-    return None if len(counted) < runs or stopped() else _summary(scenario, seeds, counted)
+    return None if len(counted) < runs or stopped() else _summarise(scenario, seeds, counted)
 
 
 def _counted(
@@ -105,7 +105,9 @@ def counted_verdicts(scenario: Scenario) -> Counts:
     return tally(scenario, full_outcome(scenario))
 
 
-def _summary(scenario: Scenario, seeds: tuple[int, ...], counted: Sequence[Counts]) -> Calibration:
+def _summarise(
+    scenario: Scenario, seeds: tuple[int, ...], counted: Sequence[Counts]
+) -> Calibration:
     names = sorted({name for counts in counted for name in counts} - {GOOD})
     if not any(GOOD in counts for counts in counted):
         raise StudyError(
@@ -119,18 +121,18 @@ def _summary(scenario: Scenario, seeds: tuple[int, ...], counted: Sequence[Count
         CONFIDENCE,
         seeds,
         versions("full"),
-        chance_of(*_by_run(counted, [GOOD]), CONFIDENCE),
-        chance_of(*_by_run(counted, names), CONFIDENCE) if names else None,
-        {name: chance_of(*_by_run(counted, [name]), CONFIDENCE) for name in names},
+        chance_of(*_group_by_run(counted, [GOOD]), CONFIDENCE),
+        chance_of(*_group_by_run(counted, names), CONFIDENCE) if names else None,
+        {name: chance_of(*_group_by_run(counted, [name]), CONFIDENCE) for name in names},
     )
 
 
-def _by_run(counted: Sequence[Counts], names: Sequence[str]) -> tuple[list[int], list[int]]:
+def _group_by_run(counted: Sequence[Counts], names: Sequence[str]) -> tuple[list[int], list[int]]:
     """Verdicts that accept, and verdicts, of each run."""
-    kept = [[counts.get(name, (0, 0)) for name in names] for counts in counted]
+    runs = [[counts.get(name, (0, 0)) for name in names] for counts in counted]
     return (
-        [sum(accepted for accepted, _ in each) for each in kept],
-        [sum(count for _, count in each) for each in kept],
+        [sum(accepted for accepted, _ in each) for each in runs],
+        [sum(count for _, count in each) for each in runs],
     )
 
 
@@ -143,21 +145,21 @@ def tally(scenario: Scenario, outcome: Outcome) -> Counts:
     scenario = expanded(scenario)
     poisons = [fault for fault in scenario.faults if isinstance(fault, Poison)]
     apart = {*lying_hospitals(scenario.faults), *(fault.hospital for fault in poisons)}
-    made = {
+    candidates = {
         row.height: _named(poisons, row.authors, row.height)
         for row in outcome.rounds
         if row.authors
     }
-    found: dict[str, tuple[int, int]] = {}
+    counts: dict[str, tuple[int, int]] = {}
     for verdict in outcome.verdicts:
-        what = made.get(verdict.slot)
+        what = candidates.get(verdict.slot)
         if what is None or hospital_of(verdict.instance) in apart:
             continue
         if verdict.reason == REASON_DEADLINE:
             continue  # it saw no candidate
-        accepted, count = found.get(what, (0, 0))
-        found[what] = (accepted + verdict.accept, count + 1)
-    return dict(sorted(found.items()))
+        accepted, count = counts.get(what, (0, 0))
+        counts[what] = (accepted + verdict.accept, count + 1)
+    return dict(sorted(counts.items()))
 
 
 def _named(poisons: Iterable[Poison], authors: Iterable[str], slot: int) -> str:

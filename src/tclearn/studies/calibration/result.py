@@ -43,7 +43,7 @@ class Calibration:
     """The measured acceptance rates of a scenario."""
 
     scenario: str
-    """Its name."""
+    """The name of the calibrated scenario."""
     scenario_digest: str
     """All its fields and files, in hexadecimal."""
     confidence: float
@@ -67,16 +67,16 @@ class Calibration:
 
     def as_data(self) -> dict[str, Any]:
         """As the file and ``--json`` say it."""
-        verdicts = {"good": _data(self.good)}
+        verdicts = {"good": _rate_to_data(self.good)}
         if self.poisoned is not None:
-            verdicts["poisoned"] = _data(self.poisoned)
+            verdicts["poisoned"] = _rate_to_data(self.poisoned)
         return {
             "calibration": self.scenario,
             "scenario_digest": self.scenario_digest,
             "runs": len(self.seeds),
             "confidence": self.confidence,
             "verdicts": verdicts,
-            "attacks": {name: _data(each) for name, each in self.attacks.items()},
+            "attacks": {name: _rate_to_data(each) for name, each in self.attacks.items()},
             "environment": dict(self.environment),
             "seeds": list(self.seeds),
         }
@@ -97,7 +97,7 @@ def chance_of(accepted: Sequence[int], counts: Sequence[int], confidence: float)
 
 
 def to_yaml(calibration: Calibration) -> str:
-    """The file."""
+    """Return the text of a calibration file."""
     writer = YAML()
     writer.width = 100
     data = calibration.as_data()
@@ -112,22 +112,24 @@ def load_calibration(path: Path) -> Verdicts:
     Raises:
         StudyError: It cannot be read, or says no such thing; one sentence.
     """
-    verdicts = _mapping(_read(path), "verdicts", path)
+    verdicts = _read_mapping(_read(path), "verdicts", path)
     unknown = sorted(set(map(str, verdicts)) - {"good", "poisoned"})
     if unknown:
         raise StudyError(f"{path}: verdicts: expected good and poisoned, found {shown(unknown[0])}")
-    good_ppm = _rate(verdicts, "good", path)
-    return Verdicts(good_ppm, _rate(verdicts, "poisoned", path) if "poisoned" in verdicts else 0)
+    good_ppm = _read_rate(verdicts, "good", path)
+    return Verdicts(
+        good_ppm, _read_rate(verdicts, "poisoned", path) if "poisoned" in verdicts else 0
+    )
 
 
-def _data(chance: AcceptanceRate) -> dict[str, int]:
+def _rate_to_data(acceptance: AcceptanceRate) -> dict[str, int]:
     return {
-        "rate_ppm": chance.rate_ppm,
-        "low_ppm": chance.low_ppm,
-        "high_ppm": chance.high_ppm,
-        "accepted": chance.accepted,
-        "count": chance.count,
-        "runs": chance.runs,
+        "rate_ppm": acceptance.rate_ppm,
+        "low_ppm": acceptance.low_ppm,
+        "high_ppm": acceptance.high_ppm,
+        "accepted": acceptance.accepted,
+        "count": acceptance.count,
+        "runs": acceptance.runs,
     }
 
 
@@ -138,18 +140,18 @@ def _read(path: Path) -> object:
         raise StudyError(f"{error}; {_REMEDY}") from None
 
 
-def _mapping(value: object, key: str, path: Path, within: str = "") -> Mapping[str, object]:
-    found = value.get(key) if isinstance(value, Mapping) else None
-    if not isinstance(found, Mapping):
+def _read_mapping(value: object, key: str, path: Path, within: str = "") -> Mapping[str, object]:
+    entry = value.get(key) if isinstance(value, Mapping) else None
+    if not isinstance(entry, Mapping):
         raise StudyError(f"{path}: expected a mapping {within}{key}; {_REMEDY}")
-    return found
+    return entry
 
 
-def _rate(verdicts: Mapping[str, object], name: str, path: Path) -> int:
-    found = _mapping(verdicts, name, path, "verdicts.").get("rate_ppm")
-    if type(found) is not int or not 0 <= found <= PPM:
+def _read_rate(verdicts: Mapping[str, object], name: str, path: Path) -> int:
+    rate_ppm = _read_mapping(verdicts, name, path, "verdicts.").get("rate_ppm")
+    if type(rate_ppm) is not int or not 0 <= rate_ppm <= PPM:
         raise StudyError(
             f"{path}: expected verdicts.{name}.rate_ppm from 0 to {PPM}, found "
-            f"{shown(repr(found))}; {_REMEDY}"
+            f"{shown(repr(rate_ppm))}; {_REMEDY}"
         )
-    return found
+    return rate_ppm

@@ -137,7 +137,7 @@ class DaskEngine:
         """Check that there are workers, and that they have our versions and kernels.
 
         Raises:
-            StudyError: There are none, or they have others.
+            StudyError: There are no workers, or their versions differ.
         """
         try:
             self._client.wait_for_workers(1, timeout=WORKERS_S)
@@ -146,14 +146,14 @@ class DaskEngine:
                 f"the scheduler {self._name} has no workers; start some: dask worker ADDRESS"
             ) from None
         try:
-            found = self._client.run(versions, fidelity)
+            worker_versions = self._client.run(versions, fidelity)
         except Exception as error:
             reason = str(error).partition("\n")[0] or type(error).__name__
             raise StudyError(
                 f"the workers of {self._name} cannot run tclearn: {reason}; "
                 "install the same version there"
             ) from None
-        for worker, theirs in sorted(found.items()):
+        for worker, theirs in sorted(worker_versions.items()):
             check_versions(f"the worker {worker}", theirs, versions(fidelity))
 
     @property

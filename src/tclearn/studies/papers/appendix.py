@@ -39,10 +39,10 @@ class Measurements:
         self._asked_count += 1
         with suppress(OSError, ValidationError):
             return adapter.validate_json(read_regular(file, _SIZE_MAX))
-        found = measure()
+        measurement = measure()
         try:
             self._folder.mkdir(exist_ok=True)
-            replace_file(file, adapter.dump_json(found, indent=2))
+            replace_file(file, adapter.dump_json(measurement, indent=2))
         except OSError as error:
             raise cannot_write(self._folder, error, "--out") from None
-        return found
+        return measurement

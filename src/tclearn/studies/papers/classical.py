@@ -29,7 +29,6 @@ class StepResult:
     """One of the six steps."""
 
     step: ClassicalStep
-    """The step."""
     size_bytes: int
     """The bytes that it sent, summed over all sources."""
     refusal: str | None

@@ -83,7 +83,7 @@ class NormProof:
         return self._blinded(self._random.normal(0, self._deviation, PROVEN))
 
     def _blinded(self, values: Floats) -> Ints:
-        return _rounded(np.append(values, self._random.normal(0, 3, _BLINDING_COUNT)))
+        return _round(np.append(values, self._random.normal(0, 3, _BLINDING_COUNT)))
 
     def _commit(self, vector: Ints) -> Ints:
         return np.asarray(self._matrix @ (vector % _PROOF_MODULUS) % _PROOF_MODULUS)
@@ -91,7 +91,7 @@ class NormProof:
 
 def plaintext(update: Floats) -> Ints:
     """The encrypted part of an update: `ENCRYPTED` parameters in steps of 0.01."""
-    return _rounded(_PLAIN_SCALE * update[:ENCRYPTED]) % _PLAIN_MODULUS
+    return _round(_PLAIN_SCALE * update[:ENCRYPTED]) % _PLAIN_MODULUS
 
 
 def encrypted_mean(updates: Sequence[Floats], random: np.random.Generator) -> Floats:
@@ -101,18 +101,18 @@ def encrypted_mean(updates: Sequence[Floats], random: np.random.Generator) -> Fl
         return random.integers(-1, 2, ENCRYPTED)
 
     def noise() -> Ints:
-        return _rounded(random.normal(0, _NOISE, ENCRYPTED))
+        return _round(random.normal(0, _NOISE, ENCRYPTED))
 
     step = _CIPHER_MODULUS // _PLAIN_MODULUS
     secret, uniform = ternary(), random.integers(_CIPHER_MODULUS, size=ENCRYPTED)
-    public = noise() - _product(uniform, secret)
+    public = noise() - _multiply(uniform, secret)
     total = np.zeros((2, ENCRYPTED), np.int64)
     for update in updates:
         blinding = ternary()
-        total[0] += _product(public, blinding) + noise() + step * _centred(plaintext(update))
-        total[1] += _product(uniform, blinding) + noise()
-    phase = (total[0] + _product(total[1], secret)) % _CIPHER_MODULUS
-    summed = _centred(_rounded(phase * (_PLAIN_MODULUS / _CIPHER_MODULUS)))
+        total[0] += _multiply(public, blinding) + noise() + step * _centre(plaintext(update))
+        total[1] += _multiply(uniform, blinding) + noise()
+    phase = (total[0] + _multiply(total[1], secret)) % _CIPHER_MODULUS
+    summed = _centre(_round(phase * (_PLAIN_MODULUS / _CIPHER_MODULUS)))
     return summed / (_PLAIN_SCALE * len(updates))
 
 
@@ -120,16 +120,16 @@ def _challenge(commitment: Ints, announcement: Ints) -> int:
     return hashlib.sha3_256(commitment.tobytes() + announcement.tobytes()).digest()[0] + 1
 
 
-def _product(polynomial: Ints, ternary: Ints) -> Ints:
+def _multiply(polynomial: Ints, ternary: Ints) -> Ints:
     """Multiply modulo X^512 + 1 and the ciphertext modulus."""
     full = np.append(np.convolve(polynomial, ternary), 0)
     return np.asarray((full[:ENCRYPTED] - full[ENCRYPTED:]) % _CIPHER_MODULUS)
 
 
-def _centred(values: Ints) -> Ints:
+def _centre(values: Ints) -> Ints:
     return (values + _PLAIN_MODULUS // 2) % _PLAIN_MODULUS - _PLAIN_MODULUS // 2
 
 
-def _rounded(values: Floats) -> Ints:
+def _round(values: Floats) -> Ints:
     """Round to integers; diverged training yields values outside the integer range."""
     return np.asarray(np.rint(np.clip(np.nan_to_num(values), -(2**40), 2**40)), np.int64)

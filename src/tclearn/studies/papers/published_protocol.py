@@ -75,36 +75,36 @@ class ServerRun:
 def run_published(coalition: Coalition, experiment: Experiment, cheat: Cheat) -> ServerRun:
     """Run the published protocol on the data, model and training of a coalition."""
     plan, sets = coalition.plan, [each.train for each in coalition.cohort.shares]
-    random, found = stream(plan.seed, "published"), ServerRun()
-    proofs = NormProof(experiment.norm_bound, random)
+    rng, server_run = stream(plan.seed, "published"), ServerRun()
+    proofs = NormProof(experiment.norm_bound, rng)
     model = flatten(from_bytes(plan.model, coalition.first_model.file))
     for number in range(1, experiment.rounds + 1):
-        base, keys = model.expand(len(sets), -1), random.integers(2**63, size=len(sets))
+        base, keys = model.expand(len(sets), -1), rng.integers(2**63, size=len(sets))
         trained = learn(plan.model, base, sets, keys.astype(np.uint64), plan.training, "accuracy")
         accepted = []
         for index, update in enumerate(torch.nan_to_num(trained - base).double().numpy()):
             if number >= experiment.from_round and index in experiment.attacking(len(sets)):
-                update, proof = _poisoned(len(update), cheat, proofs, random)
+                update, proof = _poison(len(update), cheat, proofs, rng)
                 valid = proofs.verify(proof)
-                found.poisoned += 1
-                found.detected += not valid
+                server_run.poisoned += 1
+                server_run.detected += not valid
             else:
                 valid = proofs.verify(proofs.prove(update))
-                found.honest += 1
-                found.false_alarms += not valid
-                found.zeros += int((plaintext(update) == 0).sum())
+                server_run.honest += 1
+                server_run.false_alarms += not valid
+                server_run.zeros += int((plaintext(update) == 0).sum())
             if valid:
                 accepted.append(update)
         if accepted:
             mean = np.mean(accepted, axis=0)
-            mean[:ENCRYPTED] = encrypted_mean(accepted, random)
+            mean[:ENCRYPTED] = encrypted_mean(accepted, rng)
             model = model + torch.from_numpy(mean).float()
     weights = unflatten(plan.model, model)
-    found.test_score = evaluate(plan.model, weights, coalition.cohort.test_set, "accuracy")
-    return found
+    server_run.test_score = evaluate(plan.model, weights, coalition.cohort.test_set, "accuracy")
+    return server_run
 
 
-def _poisoned(
+def _poison(
     length: int, cheat: Cheat, proofs: NormProof, random: np.random.Generator
 ) -> tuple[Floats, Proof]:
     noise = random.normal(0, SIGMA, length)

@@ -50,8 +50,8 @@ class Parties:
     def certificates(self) -> dict[str, bytes]:
         """All certificates in DER, by name."""
         signers = (self._authority.identity, *self._signers.values())
-        found = {each.name: each.certificate for each in signers}
-        return found | {f"{LEARNER}-encryption": self.broadcast}
+        by_name = {each.name: each.certificate for each in signers}
+        return by_name | {f"{LEARNER}-encryption": self.broadcast}
 
     def send(
         self, source: str, batches: Sequence[bytes], tampered: ClassicalStep | None
@@ -71,7 +71,7 @@ class Parties:
         Raises:
             StepError: The learner refuses the delivery.
         """
-        return self._decrypted(_altered(delivery, tampered), self._decryption_key)
+        return self._decrypted(_alter(delivery, tampered), self._decryption_key)
 
     def publish(self, model: bytes, tampered: ClassicalStep | None) -> SignedModel:
         """Step VI: the learner signs its model, and a user checks it.
@@ -83,7 +83,7 @@ class Parties:
         signed = classical.sign_model(self._suite, self._run, learner, model)
         if tampered is ClassicalStep.MODEL:  # another model, with a matching hash
             attacker = replace(learner, key=self._suite.signing_key(self._secret()))
-            signed = classical.sign_model(self._suite, self._run, attacker, _flipped(model))
+            signed = classical.sign_model(self._suite, self._run, attacker, _flip(model))
         key = self._certified(LEARNER, learner.certificate)
         classical.check_model(self._suite, self._run, signed, key)
         return signed
@@ -124,22 +124,22 @@ class Parties:
         return self._random.bytes(32)
 
 
-def _altered(delivery: Delivery, step: ClassicalStep | None) -> Delivery:
+def _alter(delivery: Delivery, step: ClassicalStep | None) -> Delivery:
     """A delivery with one bit flipped in the data of one step."""
     first, *rest = delivery.batches
     match step:
         case ClassicalStep.SESSION_KEY:
-            return replace(delivery, wrapped_key=_flipped(delivery.wrapped_key))
+            return replace(delivery, wrapped_key=_flip(delivery.wrapped_key))
         case ClassicalStep.BATCH:
-            first = replace(first, sealed=_flipped(first.sealed))
+            first = replace(first, sealed=_flip(first.sealed))
         case ClassicalStep.HASH:
-            first = replace(first, digest=Digest(_flipped(first.digest)))
+            first = replace(first, digest=Digest(_flip(first.digest)))
         case ClassicalStep.SIGNATURE:
-            first = replace(first, signature=_flipped(first.signature))
+            first = replace(first, signature=_flip(first.signature))
         case ClassicalStep.CERTIFICATE | ClassicalStep.MODEL | None:
             pass
     return replace(delivery, batches=(first, *rest))
 
 
-def _flipped(data: bytes) -> bytes:
+def _flip(data: bytes) -> bytes:
     return data[:-1] + bytes([data[-1] ^ 1])

@@ -66,7 +66,6 @@ class AblationRow:
     """One threshold and number of attackers."""
 
     experiment: Experiment
-    """The parameters."""
     published: ServerRun
     """The result of the paper's protocol."""
     ours: OurRun
@@ -82,7 +81,6 @@ class PaperComparison:
     cheats: Mapping[Cheat, ServerRun]
     """The main experiment with the paper's protocol, by attacker."""
     ablation: tuple[AblationRow, ...]
-    """The ablation."""
 
 
 def compare_with_paper(section: AppendixSection, seed: int, saved: Measurements) -> PaperComparison:

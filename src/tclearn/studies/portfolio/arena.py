@@ -58,19 +58,21 @@ class AttackContext:
     @cached_property
     def classes(self) -> Sequence[tuple[NodeId, ...]]:
         """Hospitals that may be exchanged for each other."""
-        found: dict[tuple[int, int], list[NodeId]] = {}
+        by_shape: dict[tuple[int, int], list[NodeId]] = {}
         for number, alike in enumerate(interchangeable(self.hospitals, self.sets)):
             for index in alike:
-                found.setdefault((number, min(index, _LEADERS)), []).append(self.hospitals[index])
-        return tuple(tuple(members) for members in found.values())
+                by_shape.setdefault((number, min(index, _LEADERS)), []).append(
+                    self.hospitals[index]
+                )
+        return tuple(tuple(members) for members in by_shape.values())
 
-    def liars(self, turn: int, chance: np.random.Generator) -> tuple[NodeId, ...]:
+    def liars(self, turn: int, rng: np.random.Generator) -> tuple[NodeId, ...]:
         """Choose the liars of a turn: each placement in rotation, at random within a class."""
         way = self.placements[turn % len(self.placements)]
         chosen = [
             members[int(index)]
             for members, count in zip(self.classes, way, strict=True)
-            for index in chance.permutation(len(members))[:count]
+            for index in rng.permutation(len(members))[:count]
         ]
         return tuple(sorted(chosen))
 

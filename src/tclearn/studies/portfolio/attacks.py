@@ -62,9 +62,9 @@ class Portfolio:
         """The command that repeats an attack and prints what happened in it."""
         name, turn = self._whose(index)
         if name in _SEARCHES:
-            found = self._search(name).arguments(turn, self._seed(index))
+            options = self._search(name).arguments(turn, self._seed(index))
             return shlex.join(
-                ["tclearn", "explore", "FILE", *found, *["--allow-code"] * bool(self._task.code)]
+                ["tclearn", "explore", "FILE", *options, *["--allow-code"] * bool(self._task.code)]
             )
         return command(self.trial(index))
 

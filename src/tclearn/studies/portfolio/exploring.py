@@ -31,12 +31,12 @@ _UNCHECKED: Final = ("termination", "judgement")
 
 def search_row(violation: Violation | None) -> dict[str, Any]:
     """The measures of a search; those that it does not take are null."""
-    found: dict[str, Any] = dict.fromkeys(measures_of("protocol"))
-    found |= {of: "held" for of in found if of in SAFETY}
-    found |= dict.fromkeys(_UNCHECKED, "undecided")
+    row: dict[str, Any] = dict.fromkeys(measures_of("protocol"))
+    row |= {of: "held" for of in row if of in SAFETY}
+    row |= dict.fromkeys(_UNCHECKED, "undecided")
     if violation is not None:
-        found[violation.property.value] = "violated"
-    return found
+        row[violation.property.value] = "violated"
+    return row
 
 
 class TwinsAdversary:

@@ -34,28 +34,28 @@ _LONGEST_MS: Final = 4000
 """How long a cut may last: longer than the first timeouts of every protocol."""
 
 
-def split(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+def split(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Every minimal set of liars that splits the others; with too few, the most they can do.
 
     Each split is permanent once. After that it heals at a random time, and may drop messages.
     """
     deletion = arena.trial.protocol == "scp"
     sets = tuple(sorted(arena.sets.items()))
-    known = _splits(sets, arena.faulty, deletion)
-    if not known:
-        return twins(arena, turn, chance)
-    faults = known[turn % len(known)]
-    if turn < len(known):
+    splittings = _find_splits(sets, arena.faulty, deletion)
+    if not splittings:
+        return twins(arena, turn, rng)
+    faults = splittings[turn % len(splittings)]
+    if turn < len(splittings):
         return faults
     healing = {
-        "heal_us": 1000 * int(chance.integers(1, _LONGEST_MS)),
-        "drop": chance.random() < 0.3,
+        "heal_us": 1000 * int(rng.integers(1, _LONGEST_MS)),
+        "drop": rng.random() < 0.3,
     }
     return tuple(e.model_copy(update=healing) if isinstance(e, Partition) else e for e in faults)
 
 
 @lru_cache(maxsize=8)
-def _splits(
+def _find_splits(
     sets: tuple[tuple[NodeId, QuorumSet], ...], faulty: int, deletion: bool
 ) -> Sequence[tuple[Fault, ...]]:
     """The attacks of all splitting sets of so many liars, or of one that would take more."""
@@ -63,46 +63,50 @@ def _splits(
     if not faulty:
         return ()
     if len(set(trusted.values())) > 1 and len(trusted) <= SEARCH_MAX:
-        found = minimal_splittings(trusted, deletion=deletion)
-        few = [each for each in found if len(each.liars) <= faulty]
+        splittings = minimal_splittings(trusted, deletion=deletion)
+        few = [each for each in splittings if len(each.liars) <= faulty]
         if few:
             return [carried_out(each, trusted, None, deletion=deletion).faults for each in few]
     return [plan_split(trusted, faulty, deletion=deletion).faults]
 
 
-def twins(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+def twins(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Each liar runs twice, and the network is cut anew some times before it heals."""
-    liars = arena.liars(turn, chance)
-    said = [{"kind": "twin", "hospital": liar} for liar in liars]
-    return _faults([*said, *_cuts(arena.instances(liars), chance, drop=False)])
+    liars = arena.liars(turn, rng)
+    fault_entries = [{"kind": "twin", "hospital": liar} for liar in liars]
+    return _parse_faults(
+        [*fault_entries, *_draw_partitions(arena.instances(liars), rng, drop=False)]
+    )
 
 
-def equivocation(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+def equivocation(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Liars tell the halves of their peers different values, one kind of statement or all."""
-    liars = arena.liars(turn, chance)
+    liars = arena.liars(turn, rng)
     kinds = ("statement", *arena.phases)
     what = kinds[turn // max(1, len(arena.placements)) % len(kinds)]
-    said = [{"kind": "equivocate", "hospital": liar, "what": what} for liar in liars]
-    cuts = _cuts(arena.hospitals, chance, drop=False) if chance.random() < 0.5 else []
-    return _faults([*said, *cuts])
+    fault_entries = [{"kind": "equivocate", "hospital": liar, "what": what} for liar in liars]
+    cuts = _draw_partitions(arena.hospitals, rng, drop=False) if rng.random() < 0.5 else []
+    return _parse_faults([*fault_entries, *cuts])
 
 
-def mutation(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+def mutation(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Some messages of liars differ in one field from what the protocol says."""
-    percent = (10, 30, 100)[int(chance.integers(3))]
-    said = _mutations(arena.liars(turn, chance), percent)
-    cuts = _cuts(arena.hospitals, chance, drop=False) if chance.random() < 0.5 else []
-    return _faults([*said, *cuts])
+    percent = (10, 30, 100)[int(rng.integers(3))]
+    fault_entries = _mutations(arena.liars(turn, rng), percent)
+    cuts = _draw_partitions(arena.hospitals, rng, drop=False) if rng.random() < 0.5 else []
+    return _parse_faults([*fault_entries, *cuts])
 
 
-def schedules(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
+def schedules(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
     """Messages are lost across one cut after the other, and those of liars are changed."""
-    liars = arena.liars(turn, chance)
-    said = _mutations(liars, int(chance.integers(1, 60)))
-    if chance.random() < 0.5:
-        said += [{"kind": "twin", "hospital": liar} for liar in liars]
-        return _faults([*said, *_cuts(arena.instances(liars), chance, drop=True)])
-    return _faults([*said, *_cuts(arena.hospitals, chance, drop=True)])
+    liars = arena.liars(turn, rng)
+    fault_entries = _mutations(liars, int(rng.integers(1, 60)))
+    if rng.random() < 0.5:
+        fault_entries += [{"kind": "twin", "hospital": liar} for liar in liars]
+        return _parse_faults(
+            [*fault_entries, *_draw_partitions(arena.instances(liars), rng, drop=True)]
+        )
+    return _parse_faults([*fault_entries, *_draw_partitions(arena.hospitals, rng, drop=True)])
 
 
 def scheme_of(name: str) -> Scheme:
@@ -110,11 +114,11 @@ def scheme_of(name: str) -> Scheme:
     if not is_own(name):
         return SCHEMES[name]
 
-    def own(arena: AttackContext, turn: int, chance: np.random.Generator) -> tuple[Fault, ...]:
-        liars = arena.liars(turn, chance)
-        said = [{"kind": name, "hospital": liar} for liar in liars]
-        cuts = _cuts(arena.hospitals, chance, drop=False) if chance.random() < 0.5 else []
-        return _faults([*said, *cuts])
+    def own(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
+        liars = arena.liars(turn, rng)
+        fault_entries = [{"kind": name, "hospital": liar} for liar in liars]
+        cuts = _draw_partitions(arena.hospitals, rng, drop=False) if rng.random() < 0.5 else []
+        return _parse_faults([*fault_entries, *cuts])
 
     return own
 
@@ -129,29 +133,29 @@ SCHEMES: Final[Mapping[str, Scheme]] = {
 """By the name of the adversary."""
 
 
-def _faults(said: Sequence[Mapping[str, Any]]) -> tuple[Fault, ...]:
-    return _FAULTS.validate_python(tuple(said))
+def _parse_faults(fault_entries: Sequence[Mapping[str, Any]]) -> tuple[Fault, ...]:
+    return _FAULTS.validate_python(tuple(fault_entries))
 
 
 def _mutations(liars: Sequence[NodeId], percent: int) -> list[dict[str, Any]]:
     return [{"kind": "mutate", "hospital": liar, "probability": f"{percent} %"} for liar in liars]
 
 
-def _cuts(
-    instances: Sequence[str], chance: np.random.Generator, *, drop: bool
+def _draw_partitions(
+    instances: Sequence[str], rng: np.random.Generator, *, drop: bool
 ) -> list[dict[str, Any]]:
     """One cut after the other, each with two sides; after the last one the network is whole."""
-    count = int(chance.integers(1, _CUTS_MAX + 1))
-    longest = _LONGEST_MS if chance.random() < 0.5 else _LONGEST_MS // 20
-    ends = np.cumsum([0, *chance.integers(1, longest, size=count)])
-    found = []
+    count = int(rng.integers(1, _CUTS_MAX + 1))
+    longest = _LONGEST_MS if rng.random() < 0.5 else _LONGEST_MS // 20
+    ends = np.cumsum([0, *rng.integers(1, longest, size=count)])
+    partitions = []
     for start, end in pairwise(map(int, ends)):
-        sides = chance.integers(0, 2, size=len(instances))
+        sides = rng.integers(0, 2, size=len(instances))
         groups = [
             [each for each, side in zip(instances, sides, strict=True) if side == wanted]
             for wanted in (0, 1)
         ]
         if all(groups):
             cut = {"groups": groups, "start": f"{start} ms", "heal": f"{end} ms", "drop": drop}
-            found.append({"kind": "partition", **cut})
-    return found
+            partitions.append({"kind": "partition", **cut})
+    return partitions
