@@ -64,12 +64,14 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
         check_review(state.reviews, candidate, core.type, state.members.nodes)
     elif isinstance(candidate, EndCandidate):
         _check_end(state, core, candidate)
-    strangers = sorted(_named(candidate) - state.members.nodes.keys() - _former(state, candidate))
+    strangers = sorted(
+        _named_nodes(candidate) - state.members.nodes.keys() - _former_members(state, candidate)
+    )
     if strangers:
         raise Violation("BAD_AUTHOR", "members", ", ".join(strangers))
 
 
-def _former(state: ChainState, candidate: Candidate) -> set[NodeId]:
+def _former_members(state: ChainState, candidate: Candidate) -> set[NodeId]:
     """Evidence can also convict a former member."""
     if not isinstance(candidate, EvidenceNotice):
         return set()
@@ -89,8 +91,8 @@ def _check_model(state: ChainState, candidate: ModelCandidate) -> None:
         if candidate.collection is not None:
             raise Violation("BAD_COLLECTION", "updates that are not masked", "a collection")
     elif collection is None or candidate.collection != collection.value:
-        found = "none" if candidate.collection is None else candidate.collection.hex()
-        raise Violation("BAD_COLLECTION", "the collection that is awaiting its model", found)
+        actual = "none" if candidate.collection is None else candidate.collection.hex()
+        raise Violation("BAD_COLLECTION", "the collection that is awaiting its model", actual)
     elif candidate.updates != collection.candidate.updates:
         raise Violation("BAD_COLLECTION", "the updates of its collection", "others")
 
@@ -104,7 +106,7 @@ def _check_collection(state: ChainState, candidate: CollectionCandidate) -> None
         raise Violation("BAD_EPOCH", "updates under the current keys", candidate.epoch.hex())
     authors = frozenset(entry.author for entry in candidate.updates)
     needed = state.search.authors_min(state.epoch.threshold)
-    if len(authors) < needed or not authors <= set(state.epoch.said.members):
+    if len(authors) < needed or not authors <= set(state.epoch.candidate.members):
         expected = f"updates of {needed} hospitals or more that have keys"
         raise Violation("BAD_COLLECTION", expected, ", ".join(sorted(authors)))
     barred = sorted(each for each in authors if not state.search.admits(each))
@@ -150,15 +152,15 @@ def _check_quarantine(state: ChainState, notice: MembershipNotice) -> None:
         return
     if not state.may_quarantine(notice.node):
         expected = f"{state.genesis.quarantine_after} rejected candidates of {notice.node}"
-        found = max(map(len, state.against(notice.node)))
-        raise Violation("BAD_QUARANTINE", expected, str(found))
+        actual = max(map(len, state.against(notice.node)))
+        raise Violation("BAD_QUARANTINE", expected, str(actual))
 
 
 def _check_return(state: ChainState, notice: MembershipNotice) -> None:
     """A vote can end a quarantine, but never a conviction by evidence."""
     if notice.action is Action.RETURN and notice.node not in state.quarantined:
-        found = f"{notice.node} is proven faulty" if notice.node in state.convicted else "none"
-        raise RefusedChange("BAD_RETURN", f"a quarantine of {notice.node}", found)
+        actual = f"{notice.node} is proven faulty" if notice.node in state.convicted else "none"
+        raise RefusedChange("BAD_RETURN", f"a quarantine of {notice.node}", actual)
 
 
 def _check_count(state: ChainState, notice: MembershipNotice) -> None:
@@ -186,7 +188,7 @@ def _check_end(state: ChainState, core: Core, candidate: EndCandidate) -> None:
         raise Violation("BAD_END", _describe(expected), _describe(candidate))
 
 
-def _named(candidate: Candidate) -> set[NodeId]:
+def _named_nodes(candidate: Candidate) -> set[NodeId]:
     """The nodes that a candidate names as authors or culprits; a joining node may be unknown."""
     match candidate:
         case ModelCandidate() | CollectionCandidate():

@@ -71,18 +71,18 @@ def check_data_statement(holdings: Holdings | None, entry: UpdateEntry) -> None:
     Raises:
         Violation: ``BAD_DATA``.
     """
-    said = entry.data
-    if holdings is None and said is None:
+    statement = entry.data
+    if holdings is None and statement is None:
         return
-    if holdings is None or said is None:
-        expected, found = ("a", "none") if said is None else ("no", "one")
-        raise Violation("BAD_DATA", f"{expected} data statement of {entry.author}", found)
+    if holdings is None or statement is None:
+        expected, actual = ("a", "none") if statement is None else ("no", "one")
+        raise Violation("BAD_DATA", f"{expected} data statement of {entry.author}", actual)
     own = holdings.hospitals.get(entry.author, ())
-    for blocks, known in ((said.new, own), (said.global_votes, holdings.global_set)):
-        for number, block in enumerate(blocks, len(known)):
+    for blocks, recorded in ((statement.new, own), (statement.global_votes, holdings.global_set)):
+        for number, block in enumerate(blocks, len(recorded)):
             if block.number != number:
                 raise Violation("BAD_DATA", f"block {number} next", f"block {block.number}")
-    stated = (*said.new, *said.global_votes)
+    stated = (*statement.new, *statement.global_votes)
     for count in (entry.sample_count, *(n for each in stated for n in (each.rows, each.patients))):
         if count % COUNT_STEP:
             raise Violation("BAD_DATA", f"counts of {entry.author} rounded to tens", str(count))
@@ -92,9 +92,9 @@ def unlearning_target(holdings: Holdings | None, body: Body) -> AcceptedModel | 
     """The model that a valid request to unlearn goes back to, however old; else None."""
     if holdings is None or not isinstance(body, RollBackNotice) or body.reason != UNLEARNING:
         return None
-    named = body.height, body.model
+    target = body.height, body.model
     models = (each.before for each in holdings.hospitals.get(body.author, ()))
-    return next((each for each in models if (each.height, each.model.tensors) == named), None)
+    return next((each for each in models if (each.height, each.model.tensors) == target), None)
 
 
 def holdings_after(
@@ -107,9 +107,9 @@ def holdings_after(
     """The holdings after a record, given the current model after it and the members' trust."""
     if core.type is RecordType.ROLL_BACK:
         rewound = {
-            node: _rewound(each, model, next_round) for node, each in holdings.hospitals.items()
+            node: _rewind(each, model, next_round) for node, each in holdings.hospitals.items()
         }
-        return Holdings(rewound, _rewound(holdings.global_set, model, next_round), holdings.votes)
+        return Holdings(rewound, _rewind(holdings.global_set, model, next_round), holdings.votes)
     if not isinstance(core.body, ModelCandidate):
         return holdings
     hospitals, votes = dict(holdings.hospitals), dict(holdings.votes)
@@ -120,12 +120,12 @@ def holdings_after(
         hospitals[entry.author] = (*hospitals.get(entry.author, ()), *new)
         votes[entry.author] = entry.data.global_votes
     global_set = holdings.global_set
-    while block := _elected(len(global_set), votes, trust):
+    while block := _elect_block(len(global_set), votes, trust):
         global_set = (*global_set, RecordedBlock(block, core.height, model, next_round))
     return Holdings(hospitals, global_set, votes)
 
 
-def _rewound(
+def _rewind(
     blocks: Sequence[RecordedBlock], model: AcceptedModel, next_round: int
 ) -> tuple[RecordedBlock, ...]:
     """After a rollback, training restarts from `model` with all blocks that came after it."""
@@ -137,7 +137,7 @@ def _rewound(
     )
 
 
-def _elected(
+def _elect_block(
     number: int, votes: Mapping[NodeId, Sequence[DataBlock]], trust: Mapping[NodeId, QuorumSet]
 ) -> DataBlock | None:
     """The block of G with this number for which a quorum of the members has voted."""

@@ -29,17 +29,17 @@ class Violation(LedgerError):  # noqa: N818 (a broken rule of the ledger, not a 
     @property
     def expected(self) -> str:
         """The expected value."""
-        return _cut(str(self.args[1]))
+        return _truncate(str(self.args[1]))
 
     @property
     def found(self) -> str:
         """The value that was found."""
-        return _cut(str(self.args[2]))
+        return _truncate(str(self.args[2]))
 
     def __str__(self) -> str:
         return f"{self.code}: expected {self.expected}, found {self.found}"
 
 
-def _cut(text: str) -> str:
+def _truncate(text: str) -> str:
     hidden = len(text) - WORDS_MAX
     return text if hidden <= 0 else f"{text[:WORDS_MAX]}… and {hidden} characters more"

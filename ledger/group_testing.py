@@ -65,23 +65,23 @@ def fewest_authors(sums: Matrix) -> int:
     eliminated in turn, in exact integers. Authors with equal columns cancel together.
     """
     columns = list(zip(*sums, strict=True))
-    return _fewest(sums, sorted({columns.index(column) for column in columns}))
+    return _search_fewest(sums, sorted({columns.index(column) for column in columns}))
 
 
-def _fewest(sums: Matrix, authors: Sequence[int]) -> int:
+def _search_fewest(sums: Matrix, authors: Sequence[int]) -> int:
     rows = [row for row in sums if any(row)]
-    found = [len(row) - row.count(0) for row in rows]
+    counts = [len(row) - row.count(0) for row in rows]
     for number, author in enumerate(authors if len(rows) > 1 else (), 1):
         pivot = next((row for row in rows if row[author]), None)
         if pivot is not None:
-            without = {_cancelled(row, pivot, author) for row in rows}
-            found.append(_fewest(sorted(without), authors[number:]))
-    return min(filter(None, found), default=0)
+            without = {_eliminate(row, pivot, author) for row in rows}
+            counts.append(_search_fewest(sorted(without), authors[number:]))
+    return min(filter(None, counts), default=0)
 
 
-def _cancelled(row: Sequence[int], pivot: Sequence[int], author: int) -> tuple[int, ...]:
+def _eliminate(row: Sequence[int], pivot: Sequence[int], author: int) -> tuple[int, ...]:
     """The combination of two rows without an author, scaled so that multiples are equal."""
-    found = [a * pivot[author] - b * row[author] for a, b in zip(row, pivot, strict=True)]
-    sign = -1 if next(filter(None, found), 0) < 0 else 1
-    divisor = sign * (gcd(*found) or 1)
-    return tuple(each // divisor for each in found)
+    combined = [a * pivot[author] - b * row[author] for a, b in zip(row, pivot, strict=True)]
+    sign = -1 if next(filter(None, combined), 0) < 0 else 1
+    divisor = sign * (gcd(*combined) or 1)
+    return tuple(each // divisor for each in combined)

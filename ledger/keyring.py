@@ -122,7 +122,7 @@ class Keyring:
         if self._lost or node not in quorum_sets:
             return False
         try:
-            check_decision(self._signed(), node, quorum_sets)
+            check_decision(self._verify_votes(), node, quorum_sets)
         except CertificateError:
             return False
         return True
@@ -134,7 +134,7 @@ class Keyring:
                 proofs = self.genesis.seal.possessions
                 check_all(check_possessions(proofs, genesis.nodes, genesis.run), self._verify)
             else:
-                decided_quorum(self._signed(), self._deciding_last.members.quorum_sets)
+                decided_quorum(self._verify_votes(), self._deciding_last.members.quorum_sets)
         except (CertificateError, Violation):
             return False
         return True
@@ -143,9 +143,9 @@ class Keyring:
     def _deciding_last(self) -> SealContext:
         return self.deciding(self._last.core.slot)
 
-    def _signed(self) -> Mapping[NodeId, Statement]:
+    def _verify_votes(self) -> Mapping[NodeId, Statement]:
         """The votes for the last block that verify."""
         if self._votes is None:
-            known = self._deciding_last
-            self._votes = valid_votes(self._last, self._value, known, self._verify)
+            context = self._deciding_last
+            self._votes = valid_votes(self._last, self._value, context, self._verify)
         return self._votes

@@ -15,7 +15,7 @@ from .format.notice import OpinionNotice, RollBackNotice
 from .format.recall import RecallEvidence, Trigger
 
 MODELS_MAX: Final = 100
-"""Models that a reader remembers: so far back a coalition can go."""
+"""The number of models that a reader remembers, which limits a rollback."""
 TRIGGERS_MAX: Final = 100
 """Recalled triggers against which candidates are checked; the oldest are forgotten."""
 
@@ -67,8 +67,8 @@ def check_known_model(models: Models, notice: OpinionNotice | RollBackNotice) ->
             expected = f"an opinion of one of the last {len(models)} models in use"
             raise Violation("UNKNOWN_MODEL", expected, notice.model.hex())
         return
-    named = (notice.height, notice.model)
-    if named not in [(each.height, each.model.tensors) for each in models[:-1]]:
+    target = (notice.height, notice.model)
+    if target not in [(each.height, each.model.tensors) for each in models[:-1]]:
         expected = f"a model in use before that of height {models[-1].height}"
         raise Violation("UNKNOWN_MODEL", expected, f"{notice.model.hex()} of {notice.height}")
     withdrawn = [each.height for each in models if each.height > notice.height]

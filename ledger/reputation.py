@@ -25,7 +25,7 @@ def refusal_of(author: NodeId) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Rejection:
-    """A reason against one node.
+    """An event that counts towards the quarantine of one node.
 
     Either a rejected model that it alone had trained and put forward, so that no other node can
     have spoiled it, or an accepted one from which its update was left out.
@@ -61,7 +61,9 @@ def rejections_after(
     core = block.core
     returned = about(core, Action.RETURN)
     if returned:
-        return {author: kept for author, kept in counted.items() if author not in returned}
+        return {
+            author: rejections for author, rejections in counted.items() if author not in returned
+        }
     if core.type is not RecordType.REJECTED or not needed:
         return counted
     match core.body:
@@ -74,7 +76,7 @@ def rejections_after(
             by.refusals_settle and may_quarantine(node)
         ):
             # The coalition has decided on these: only new ones may raise the question again.
-            return {author: kept for author, kept in counted.items() if author != node}
+            return {author: rejections for author, rejections in counted.items() if author != node}
         case _:
             return counted
 
@@ -98,7 +100,7 @@ def left_out_after(
                 for node in sorted(contributing - present)
             }
         case _, MembershipNotice(action=Action.QUARANTINE, node=node):
-            return {author: kept for author, kept in counted.items() if author != node}
+            return {author: rejections for author, rejections in counted.items() if author != node}
         case _:
             return counted
 
@@ -129,18 +131,18 @@ def consented_after(consented: Mapping[NodeId, int], core: Core) -> Mapping[Node
         Violation: ``BAD_CONSENT``: consent that was withdrawn cannot be restored.
     """
     match core.type, core.body:
-        case RecordType.MEMBERSHIP, MembershipNotice(action=Action.JOIN) as said:
-            if said.remaining is None:
+        case RecordType.MEMBERSHIP, MembershipNotice(action=Action.JOIN) as notice:
+            if notice.remaining is None:
                 return consented
-            known = consented.get(said.node, said.remaining)
-            if said.remaining > known:
-                raise Violation("BAD_CONSENT", f"at most {known}", str(said.remaining))
-            return {**consented, said.node: said.remaining}
-        case RecordType.MEMBERSHIP, MembershipNotice(action=Action.WITHDRAW) as said:
-            known = consented.get(said.node, 0)
-            if said.remaining is None or said.remaining >= known:
-                raise Violation("BAD_CONSENT", f"fewer than {known}", str(said.remaining))
-            return {**consented, said.node: said.remaining}
+            limit = consented.get(notice.node, notice.remaining)
+            if notice.remaining > limit:
+                raise Violation("BAD_CONSENT", f"at most {limit}", str(notice.remaining))
+            return {**consented, notice.node: notice.remaining}
+        case RecordType.MEMBERSHIP, MembershipNotice(action=Action.WITHDRAW) as notice:
+            limit = consented.get(notice.node, 0)
+            if notice.remaining is None or notice.remaining >= limit:
+                raise Violation("BAD_CONSENT", f"fewer than {limit}", str(notice.remaining))
+            return {**consented, notice.node: notice.remaining}
         case _:
             return consented
 
@@ -170,7 +172,9 @@ def convicted_by(core: Core) -> frozenset[NodeId]:
 def about(core: Core, action: Action) -> frozenset[NodeId]:
     """The members that a block affects; none if it was rejected."""
     match core.type, core.body:
-        case RecordType.MEMBERSHIP, MembershipNotice(node=node) as said if said.action is action:
+        case RecordType.MEMBERSHIP, MembershipNotice(node=node) as notice if (
+            notice.action is action
+        ):
             return frozenset((node,))
         case _:
             return frozenset()

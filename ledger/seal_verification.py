@@ -82,25 +82,25 @@ def signature_count(block: Block) -> int:
 
 
 def check_seal(
-    block: Block, value: Digest, known: SealContext, leader: NodeId
+    block: Block, value: Digest, context: SealContext, leader: NodeId
 ) -> Iterator[Violation | SignatureCheck]:
     """Yield the violations of a block's seal, and the signatures to verify.
 
     Args:
         block: A block that the chain has taken in.
         value: Its core hash.
-        known: The members that may decide.
+        context: The members that may decide.
         leader: The node that may propose this block: `ChainState.leader` before it.
     """
     if isinstance(block.core.body, Genesis):
         return
     judged = _candidate_of(block.core)
-    yield from _check_proposal(block, judged, value, known, leader)
-    yield from _check_attestations(block, known)
-    yield from _check_verdicts(block, judged, known)
-    yield from _verdict_signatures(block, known)
-    yield from _check_justified(block, judged, known)
-    yield from check_votes(block, value, known)
+    yield from _check_proposal(block, judged, value, context, leader)
+    yield from _check_attestations(block, context)
+    yield from _check_verdicts(block, judged, context)
+    yield from _verdict_signatures(block, context)
+    yield from _check_justified(block, judged, context)
+    yield from check_votes(block, value, context)
 
 
 def check_possessions(
@@ -123,12 +123,12 @@ def check_possessions(
         except SignatureError as error:
             yield Violation("BAD_POSSESSION", f"a key that {node} has generated", str(error))
         else:
-            said = possession_fields(key, run, node)
-            yield SignatureCheck("BAD_POSSESSION", node, key, POSSESSION_LABEL, said, proof)
+            fields = possession_fields(key, run, node)
+            yield SignatureCheck("BAD_POSSESSION", node, key, POSSESSION_LABEL, fields, proof)
 
 
 def _check_proposal(
-    block: Block, judged: Digest, value: Digest, known: SealContext, leader: NodeId
+    block: Block, judged: Digest, value: Digest, context: SealContext, leader: NodeId
 ) -> Iterator[Violation | SignatureCheck]:
     core, proposal = block.core, block.seal.proposal
     if core.proposer is None:
@@ -140,17 +140,17 @@ def _check_proposal(
     if proposal is None:
         yield Violation("BAD_PROPOSAL", f"a proposal signed by {core.proposer}", "none")
         return
-    named = proposal.rejected if core.type is RecordType.REJECTED else proposal.accepted
-    if named != value:
-        yield Violation("BAD_PROPOSAL", f"a proposal of {value.hex()}", named.hex())
-    signed = _proposed(core, core.proposer, judged, proposal)
-    yield signature_check("BAD_PROPOSAL_SIGNATURE", signed, known)
+    proposed = proposal.rejected if core.type is RecordType.REJECTED else proposal.accepted
+    if proposed != value:
+        yield Violation("BAD_PROPOSAL", f"a proposal of {value.hex()}", proposed.hex())
+    signed = _rebuild_proposal(core, core.proposer, judged, proposal)
+    yield signature_check("BAD_PROPOSAL_SIGNATURE", signed, context)
 
 
-def _check_attestations(block: Block, known: SealContext) -> Iterator[Violation | SignatureCheck]:
+def _check_attestations(block: Block, context: SealContext) -> Iterator[Violation | SignatureCheck]:
     """Check that exactly the authors of the candidate's content have signed it."""
-    core, by = block.core, known.genesis.format
-    needed = attestations(core.body, known.chain_id, core.slot, core.prev, by)
+    core, by = block.core, context.genesis.format
+    needed = attestations(core.body, context.chain_id, core.slot, core.prev, by)
     authors = [each.node for each in needed]
     signers = [seal.node for seal in block.seal.attestations]
     if authors != signers:
@@ -158,7 +158,7 @@ def _check_attestations(block: Block, known: SealContext) -> Iterator[Violation 
         yield Violation("BAD_ATTESTATION", expected, ", ".join(signers) or "nobody")
         return
     for each, seal in zip(needed, block.seal.attestations, strict=True):
-        key = attesting_key(block.core.body, each.node, known.members)
+        key = attesting_key(block.core.body, each.node, context.members)
         if key is not None:  # else the chain has found a stranger
             yield SignatureCheck(
                 "BAD_ATTESTATION_SIGNATURE",
@@ -177,9 +177,9 @@ def attesting_key(body: Body, node: NodeId, members: Membership) -> PublicKey | 
     return members.nodes.get(node)
 
 
-def _check_verdicts(block: Block, judged: Digest, known: SealContext) -> Iterator[Violation]:
+def _check_verdicts(block: Block, judged: Digest, context: SealContext) -> Iterator[Violation]:
     for seal in block.seal.verdicts:
-        if seal.node not in known.members.nodes:
+        if seal.node not in context.members.nodes:
             yield Violation("UNKNOWN_SIGNER", "a member", seal.node)
             continue
         if seal.candidate not in (judged, NO_CANDIDATE):
@@ -190,14 +190,14 @@ def _check_verdicts(block: Block, judged: Digest, known: SealContext) -> Iterato
             yield violation
 
 
-def _verdict_signatures(block: Block, known: SealContext) -> Iterator[SignatureCheck]:
-    slot, keys, digests = block.core.slot, known.members.nodes, known.members.digests
+def _verdict_signatures(block: Block, context: SealContext) -> Iterator[SignatureCheck]:
+    slot, keys, digests = block.core.slot, context.members.nodes, context.members.digests
     for seal in block.seal.verdicts:
         if seal.node in keys:
-            yield _verdict_check(seal, slot, known.chain_id, keys[seal.node], digests[seal.node])
+            yield _verdict_check(seal, slot, context.chain_id, keys[seal.node], digests[seal.node])
 
 
-def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterator[Violation]:
+def _check_justified(block: Block, judged: Digest, context: SealContext) -> Iterator[Violation]:
     """An outcome is objectively valid: a quorum accepted, or a v-blocking set rejected.
 
     Check the verdicts by the quorum set of the owner, or of one of the deciding voters.
@@ -213,12 +213,12 @@ def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterat
         for seal in block.seal.verdicts
         if seal.accept is not rejected
         and seal.candidate == judged
-        and seal.node in known.members.nodes
+        and seal.node in context.members.nodes
     ]
-    sets = known.members.quorum_sets
+    sets = context.members.quorum_sets
     check = check_blocking if rejected else check_quorum
     refusal: CertificateError | None = None
-    for node in (known.owner, *(seal.node for seal in block.seal.votes)):
+    for node in (context.owner, *(seal.node for seal in block.seal.votes)):
         if node is None or node not in sets:
             continue
         try:
@@ -232,63 +232,67 @@ def _check_justified(block: Block, judged: Digest, known: SealContext) -> Iterat
 
 
 def check_votes(
-    block: Block, value: Digest, known: SealContext, code: str = "BAD_VOTE_SIGNATURE"
+    block: Block, value: Digest, context: SealContext, code: str = "BAD_VOTE_SIGNATURE"
 ) -> Iterator[Violation | SignatureCheck]:
     """Yield the violations of a block's certificate, and the signatures to verify.
 
     Args:
         value: Its core hash.
-        known: The members that may decide, and the owner whose quorum set must be satisfied.
+        context: The members that may decide, and the owner whose quorum set must be satisfied.
         code: The finding code of an invalid signature.
     """
-    said, keys, digests = votes_of(block, value, known), known.members.nodes, known.members.digests
-    yield from _check_certificate(block, said, known)
+    votes, keys, digests = (
+        votes_of(block, value, context),
+        context.members.nodes,
+        context.members.digests,
+    )
+    yield from _check_certificate(block, votes, context)
     for seal in block.seal.votes:
-        if (node := seal.node) in said:
-            signer = known.chain_id, keys[node], digests[node]
-            yield _statement_check(code, said[node], node, seal.signature, *signer)
+        if (node := seal.node) in votes:
+            signer = context.chain_id, keys[node], digests[node]
+            yield _statement_check(code, votes[node], node, seal.signature, *signer)
 
 
 def _check_certificate(
-    block: Block, said: Mapping[NodeId, Statement], known: SealContext
+    block: Block, votes: Mapping[NodeId, Statement], context: SealContext
 ) -> Iterator[Violation]:
-    owner, quorum_sets = known.owner, known.members.quorum_sets
+    owner, quorum_sets = context.owner, context.members.quorum_sets
     try:
         check_voters([seal.node for seal in block.seal.votes], quorum_sets)
         if owner is not None and owner in quorum_sets:
-            check_decision(said, owner, quorum_sets)
+            check_decision(votes, owner, quorum_sets)
         else:  # a non-member that only reads the ledger trusts any quorum of members
-            decided_quorum(said, quorum_sets)
+            decided_quorum(votes, quorum_sets)
     except CertificateError as error:
         yield Violation(
             "NO_QUORUM", f"votes that form a quorum for {owner or 'any member'}", str(error)
         )
     for seal in block.seal.votes:
         try:
-            check_vote_kind(seal, known.genesis.protocol)
+            check_vote_kind(seal, context.genesis.protocol)
         except Violation as violation:
             yield violation
 
 
 def sealed_statements(
-    block: Block, value: Digest, known: SealContext
+    block: Block, value: Digest, context: SealContext
 ) -> Iterator[Signed[Statement]]:
     """Yield the statements of genesis nodes in a seal; no signature is verified.
 
     Args:
         block: A block of the chain.
         value: Its core hash.
-        known: The keys and quorum sets of the chain.
+        context: The keys and quorum sets of the chain.
     """
-    core, proposal, nodes = block.core, block.seal.proposal, known.members.nodes
+    core, proposal, nodes = block.core, block.seal.proposal, context.members.nodes
     proposer = core.proposer
     if proposal is not None and proposer is not None and proposer in nodes:
-        yield _proposed(core, proposer, _candidate_of(core), proposal)
+        yield _rebuild_proposal(core, proposer, _candidate_of(core), proposal)
     for verdict in block.seal.verdicts:
         if verdict.node in nodes:
-            said = sealed_verdict(verdict, core.slot)
-            yield Signed(said, verdict.node, verdict.signature)
-    voted = votes_of(block, value, known)
+            statement = sealed_verdict(verdict, core.slot)
+            yield Signed(statement, verdict.node, verdict.signature)
+    voted = votes_of(block, value, context)
     for vote in block.seal.votes:
         if vote.node in voted:
             yield Signed(voted[vote.node], vote.node, vote.signature)
@@ -300,29 +304,31 @@ def _candidate_of(core: Core) -> Digest:
     return NO_CANDIDATE if body is None or isinstance(body, Genesis) else candidate_digest(body)
 
 
-def _proposed(
+def _rebuild_proposal(
     core: Core, proposer: NodeId, judged: Digest, seal: ProposalSeal
 ) -> Signed[Statement]:
     statement = Proposal(core.slot, judged, seal.accepted, seal.rejected)
     return Signed(statement, proposer, seal.signature)
 
 
-def votes_of(block: Block, value: Digest, known: SealContext) -> dict[NodeId, Statement]:
+def votes_of(block: Block, value: Digest, context: SealContext) -> dict[NodeId, Statement]:
     """The statement of each known voter of a seal, if it decides in the chain's protocol.
 
     No signature is verified.
     """
     return {
-        seal.node: sealed_statement(seal, block.core.slot, value, known.members.digests[seal.node])
+        seal.node: sealed_statement(
+            seal, block.core.slot, value, context.members.digests[seal.node]
+        )
         for seal in block.seal.votes
-        if seal.node in known.members.digests and decides(seal, known.genesis.protocol)
+        if seal.node in context.members.digests and decides(seal, context.genesis.protocol)
     }
 
 
-def signature_check(code: str, signed: Signed[Statement], known: SealContext) -> SignatureCheck:
+def signature_check(code: str, signed: Signed[Statement], context: SealContext) -> SignatureCheck:
     """The signature check for a genesis node's statement; it fails with ``code``."""
     node = signed.node
-    signer = known.chain_id, known.members.nodes[node], known.members.digests[node]
+    signer = context.chain_id, context.members.nodes[node], context.members.digests[node]
     return _statement_check.__wrapped__(code, signed.statement, node, signed.signature, *signer)
 
 
@@ -349,31 +355,31 @@ def _verdict_check(
 
 
 def valid_votes(
-    block: Block, value: Digest, known: SealContext, verify: Verify = invalid
+    block: Block, value: Digest, context: SealContext, verify: Verify = invalid
 ) -> dict[NodeId, Statement]:
     """The votes for a block in its seal whose signatures verify.
 
     Args:
         block: A block of the chain.
         value: Its core hash.
-        known: The keys and quorum sets of the chain.
+        context: The keys and quorum sets of the chain.
         verify: Verifies the signatures.
     """
-    said = votes_of(block, value, known)
+    votes = votes_of(block, value, context)
     signed = (
-        Signed(said[seal.node], seal.node, seal.signature)
+        Signed(votes[seal.node], seal.node, seal.signature)
         for seal in block.seal.votes
-        if seal.node in said
+        if seal.node in votes
     )
     return {
         each.node: each.statement
         for each in signed
-        if verify(signature_check("BAD_VOTE_SIGNATURE", each, known)) is None
+        if verify(signature_check("BAD_VOTE_SIGNATURE", each, context)) is None
     }
 
 
 def violation_in(
-    block: Block, value: Digest, known: SealContext, leader: NodeId
+    block: Block, value: Digest, context: SealContext, leader: NodeId
 ) -> Violation | None:
     """The violation that an audit of the owner's replica would find, ignoring signatures.
 
@@ -381,11 +387,11 @@ def violation_in(
     reject.
     """
     judged = _candidate_of(block.core)
-    found = chain(
-        _check_proposal(block, judged, value, known, leader),
-        _check_attestations(block, known),
-        _check_verdicts(block, judged, known),
-        _check_justified(block, judged, known),
-        _check_certificate(block, votes_of(block, value, known), known),
+    checks = chain(
+        _check_proposal(block, judged, value, context, leader),
+        _check_attestations(block, context),
+        _check_verdicts(block, judged, context),
+        _check_justified(block, judged, context),
+        _check_certificate(block, votes_of(block, value, context), context),
     )
-    return next((each for each in found if isinstance(each, Violation)), None)
+    return next((each for each in checks if isinstance(each, Violation)), None)

@@ -40,11 +40,10 @@ class SignatureCheck:
     fields: Sequence[Value]
     """The signed fields, after the label."""
     signature: bytes
-    """The signature."""
 
-    def violation(self, found: str) -> Violation:
+    def violation(self, failure: str) -> Violation:
         """The violation for an invalid signature with this description."""
-        return Violation(self.code, f"a signature by {self.node} over {self.label}", found)
+        return Violation(self.code, f"a signature by {self.node} over {self.label}", failure)
 
 
 Verify = Callable[[SignatureCheck], str | None]
@@ -67,9 +66,9 @@ def check_all(checks: Iterable[Violation | SignatureCheck], verify: Verify = inv
     for each in checks:
         if isinstance(each, Violation):
             raise each
-        found = verify(each)
-        if found is not None:
-            raise each.violation(found)
+        failure = verify(each)
+        if failure is not None:
+            raise each.violation(failure)
 
 
 class SignatureVerifier:
@@ -79,26 +78,26 @@ class SignatureVerifier:
         self._pool: Executor | None = None
         if thread_count > 1:
             self._pool = ThreadPoolExecutor(thread_count, thread_name_prefix="verify")
-        self._known: dict[bytes, tuple[SignatureCheck, Outcome]] = {}
+        self._cache: dict[bytes, tuple[SignatureCheck, Outcome]] = {}
         self.verified_count = 0
         """Distinct signatures verified."""
 
     def submit(self, check: SignatureCheck) -> Outcome:
         """Verify now, or on another thread; or use the cached result."""
-        known = self._known.get(check.signature)
-        if known is not None and (known[0] is check or _claim(known[0]) == _claim(check)):
-            return known[1]
+        cached = self._cache.get(check.signature)
+        if cached is not None and (cached[0] is check or _claim(cached[0]) == _claim(check)):
+            return cached[1]
         signed = preimage(check.label, check.fields)
-        if len(self._known) >= REMEMBERED_MAX:
-            self._known.clear()
+        if len(self._cache) >= REMEMBERED_MAX:
+            self._cache.clear()
         self.verified_count += 1
         context = check.label.encode()
         if self._pool is None:
-            found = _verify(check.key, signed, check.signature, context)
-            outcome: Outcome = lambda: found  # noqa: E731 (a value as a function, like a future's)
+            failure = _verify(check.key, signed, check.signature, context)
+            outcome: Outcome = lambda: failure  # noqa: E731 (a value as a function, like a future's)
         else:
             outcome = self._pool.submit(_verify, check.key, signed, check.signature, context).result
-        self._known[check.signature] = check, outcome
+        self._cache[check.signature] = check, outcome
         return outcome
 
     def invalid(self, check: SignatureCheck) -> str | None:

@@ -13,9 +13,7 @@ class FindingGroup:
     """Equal findings at several places."""
 
     first: Finding
-    """The first of them."""
     count: int
-    """Their number."""
     replicas: tuple[str, ...]
     """The replicas that contain them, sorted."""
     heights: tuple[int, ...]
@@ -52,7 +50,7 @@ def grouped(findings: Iterable[Finding]) -> list[FindingGroup]:
             same[0],
             len(same),
             tuple(sorted({each.node for each in same if each.node is not None})),
-            _span(each.height for each in same),
+            _height_range(each.height for each in same),
         )
         for same in groups.values()
     ]
@@ -64,25 +62,25 @@ def charges(findings: Iterable[Finding], recorded: Sequence[RecordedFault]) -> l
     for finding in findings:
         for culprit in finding.culprits:
             broken.setdefault((NodeId(culprit), finding.code), []).append(finding)
-    found = [
+    faults = [
         ProvenFault(
             node,
             code,
-            _span(each.height for each in same),
+            _height_range(each.height for each in same),
             same[0].evidence,
             judged_by=same[0].judged_by,
         )
         for (node, code), same in broken.items()
     ]
-    found += [
+    faults += [
         ProvenFault(
             each.node, each.code, (each.height,), None, each.file, each.proof, each.judged_by
         )
         for each in recorded
     ]
-    return sorted(found, key=lambda charge: (natural(charge.node), charge.code, charge.heights))
+    return sorted(faults, key=lambda charge: (natural(charge.node), charge.code, charge.heights))
 
 
-def _span(heights: Iterable[int | None]) -> tuple[int, ...]:
-    known = [height for height in heights if height is not None]
-    return tuple(sorted({min(known), max(known)})) if known else ()
+def _height_range(heights: Iterable[int | None]) -> tuple[int, ...]:
+    present = [height for height in heights if height is not None]
+    return tuple(sorted({min(present), max(present)})) if present else ()

@@ -53,11 +53,11 @@ class Chain:
         earlier, the longest ones are used.
         """
         reach = min(slot, self.reference.block_count)
-        known: list[Sequence[Membership]] = []
+        yielded: list[Sequence[Membership]] = []
         for replica in self.speaking:
             history = [each for each in replica.keys.history if each.since <= slot]
-            if replica.block_count >= reach and history not in known:
-                known.append(history)
+            if replica.block_count >= reach and history not in yielded:
+                yielded.append(history)
                 yield history
 
 
@@ -88,9 +88,9 @@ class ConvictionScope:
 class Chains:
     """The chains of an audit."""
 
-    found: Mapping[Digest, Chain]
+    by_id: Mapping[Digest, Chain]
     """The chains, by genesis."""
-    law: ConvictionScope
+    scope: ConvictionScope
     """The hospitals that each of them may convict."""
 
     @property
@@ -99,19 +99,19 @@ class Chains:
 
         This choice convicts no hospital.
         """
-        if self.law.anchored is not None:
-            return self.found.get(self.law.anchored)
+        if self.scope.anchored is not None:
+            return self.by_id.get(self.scope.anchored)
 
         def founders(chain: Chain) -> int:
-            return sum(self.law.begun.get(node) == chain.chain_id for node in chain.members)
+            return sum(self.scope.begun.get(node) == chain.chain_id for node in chain.members)
 
-        return max(self.found.values(), key=founders, default=None)
+        return max(self.by_id.values(), key=founders, default=None)
 
     @property
     def counting(self) -> Sequence[Chain]:
         """The chains that may convict a hospital."""
-        anchored = self.law.anchored
-        return [each for each in self.found.values() if anchored in (None, each.chain_id)]
+        anchored = self.scope.anchored
+        return [each for each in self.by_id.values() if anchored in (None, each.chain_id)]
 
 
 def chains_of(
@@ -130,10 +130,10 @@ def chains_of(
     for each in (*ours, *copies):
         if each.block_count:
             groups.setdefault(each.core_hash(0), []).append(each)
-    found = {}
+    chains = {}
     for chain_id, replicas in groups.items():
         speaking = [each for each in replicas if each.keys.speaks]
         reference = max(speaking or replicas, key=lambda each: each.block_count)
-        found[chain_id] = Chain(chain_id, replicas, speaking, reference)
+        chains[chain_id] = Chain(chain_id, replicas, speaking, reference)
     begun = {each.directory.name: each.core_hash(0) for each in ours if each.block_count}
-    return Chains(found, ConvictionScope(begun, anchored))
+    return Chains(chains, ConvictionScope(begun, anchored))

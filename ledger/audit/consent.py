@@ -46,7 +46,7 @@ _RANDOM_SALTS: Final = (
 
 @dataclass(slots=True)
 class ConsentCheck:
-    """The result."""
+    """The count of withdrawn patients, with its findings and limits."""
 
     count: ConsentCount | None = None
     """None if no commitment could be opened."""
@@ -69,7 +69,7 @@ def check_consent(run: Path, replica: Path) -> ConsentCheck:
     for node in sorted(newest, key=natural):
         name, commitment = f"{HOSPITALS_FOLDER}/{node}/{RECORDS_FILE}", newest[node]
         try:
-            listed = _list_for(commitment, run / name)
+            listed = _read_records_behind(commitment, run / name)
         except StoreError as error:
             closed.setdefault(str(error), []).append(node)
             continue
@@ -79,14 +79,14 @@ def check_consent(run: Path, replica: Path) -> ConsentCheck:
             result.findings.append(Finding("RECORDS_DIFFER", *place, expected, root.hex()))
             continue
         opened.append(listed)
-        if count := _withdrawn_count(listed):
+        if count := _count_withdrawn(listed):
             expected = f"no withdrawn patient in the committed training set of {node}"
             result.findings.append(Finding("WITHDRAWN_COMMITTED", *place, expected, str(count)))
     for reason, nodes in closed.items():
         what = f"Withdrawn patients were not counted at {', '.join(nodes)}"
         result.not_ruled_out.append(f"{what}: {reason}.")
     if opened:
-        result.count = ConsentCount(sum(map(_withdrawn_count, opened)), len(opened), len(newest))
+        result.count = ConsentCount(sum(map(_count_withdrawn, opened)), len(opened), len(newest))
     return result
 
 
@@ -95,7 +95,7 @@ def salt_caveat(blocks: FirstBlocks) -> str:
     return _RANDOM_SALTS if blocks.random_salts else _SEED_SALTS
 
 
-def _list_for(commitment: _Commitment, file: Path) -> RecordList:
+def _read_records_behind(commitment: _Commitment, file: Path) -> RecordList:
     if not os.path.lexists(file):
         raise StoreError(f"this needs {HOSPITALS_FOLDER}/NAME/{RECORDS_FILE}")
     listed = read_record_list(file)
@@ -104,7 +104,7 @@ def _list_for(commitment: _Commitment, file: Path) -> RecordList:
     return listed
 
 
-def _withdrawn_count(listed: RecordList) -> int:
+def _count_withdrawn(listed: RecordList) -> int:
     gone = {patient for patient, since in listed.withdrawn.items() if since <= listed.round_number}
     return len(gone & {patient for _, patient in listed.records})
 
@@ -112,11 +112,11 @@ def _withdrawn_count(listed: RecordList) -> int:
 def _newest_commitments(replica: Path) -> Mapping[NodeId, _Commitment]:
     newest: dict[NodeId, _Commitment] = {}
     with suppress(StoreError, Violation):  # the lower levels report it
-        newest.update(_commitments(replica))
+        newest.update(_read_commitments(replica))
     return newest
 
 
-def _commitments(replica: Path) -> Iterator[tuple[NodeId, _Commitment]]:
+def _read_commitments(replica: Path) -> Iterator[tuple[NodeId, _Commitment]]:
     state = None
     for record in read_records(replica):
         if not isinstance(record, StoredRecord):

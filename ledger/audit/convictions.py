@@ -52,52 +52,60 @@ class Convictions:
         return frozenset(by_findings | {each.node for each in self.recorded})
 
 
-def convictions_of(subject: AuditTarget, seen: ReplicaScan, level: Level) -> Convictions:
+def convictions_of(subject: AuditTarget, scan: ReplicaScan, level: Level) -> Convictions:
     """Collect the convictions from the replicas of a run and from its evidence."""
-    chains, kept = seen.chains, KeptEvidence(subject.root)
-    apart = list(compare_chains(chains))
-    forks = [_limited(fork, chains) for each in chains.counting for fork in compare_replicas(each)]
-    rulings = [*seen.recorded]
+    chains, files = scan.chains, KeptEvidence(subject.root)
+    other_chains = list(compare_chains(chains))
+    forks = [
+        _limit_culprits(fork, chains) for each in chains.counting for fork in compare_replicas(each)
+    ]
+    rulings = [*scan.recorded]
     if level >= Level.L2 and not subject.alone:
-        rulings += kept.judge(chains)
-    allowed = [each.recorded for each in rulings if chains.law.convicts(each.chain_id, each.node)]
+        rulings += files.judge(chains)
+    allowed = [each.recorded for each in rulings if chains.scope.convicts(each.chain_id, each.node)]
     proven = [each for each in allowed if each.proof is not EvidenceSource.WORD]
-    known = {name for each in forks for name in each.finding.culprits}
+    convicted = {name for each in forks for name in each.finding.culprits}
     on_chain = {each.node for each in proven if each.proof is EvidenceSource.RECORD}
-    unsaid, evidence = _unsaid(seen.contradictions, chains, known | on_chain)
-    known |= {name for each in unsaid for name in each.culprits} | {each.node for each in proven}
-    words = [
-        each for each in allowed if each.proof is EvidenceSource.WORD and each.node not in known
+    equivocations, evidence = _report_equivocations(
+        scan.contradictions, chains, convicted | on_chain
+    )
+    convicted |= {name for each in equivocations for name in each.culprits} | {
+        each.node for each in proven
+    }
+    unproven = [
+        each for each in allowed if each.proof is EvidenceSource.WORD and each.node not in convicted
     ]
     for fork in forks:
         if fork.finding.evidence is not None and fork.evidence is not None:
             evidence[fork.finding.evidence] = fork.evidence
     return Convictions(
-        findings=(*apart, *(each.finding for each in forks), *unsaid),
-        recorded=tuple({(each.node, each.code): each for each in (*words, *proven)[::-1]}.values()),
+        findings=(*other_chains, *(each.finding for each in forks), *equivocations),
+        recorded=tuple(
+            {(each.node, each.code): each for each in (*unproven, *proven)[::-1]}.values()
+        ),
         evidence=evidence,
-        forked=bool(apart or forks),
-        doubts=tuple(kept.doubts),
-        notes=(*_notes(chains), *kept.notes),
+        forked=bool(other_chains or forks),
+        doubts=tuple(files.doubts),
+        notes=(*_list_notes(chains), *files.notes),
     )
 
 
-def _limited(fork: Fork, chains: Chains) -> Fork:
+def _limit_culprits(fork: Fork, chains: Chains) -> Fork:
     """The fork without the culprits that its chain may not convict."""
     culprits = tuple(
-        each for each in fork.finding.culprits if chains.law.convicts(fork.chain_id, NodeId(each))
+        each for each in fork.finding.culprits if chains.scope.convicts(fork.chain_id, NodeId(each))
     )
     return replace(fork, finding=replace(fork.finding, culprits=culprits))
 
 
-def _unsaid(
-    found: Contradictions, chains: Chains, known: frozenset[str] | set[str]
+def _report_equivocations(
+    collected: Contradictions, chains: Chains, convicted: frozenset[str] | set[str]
 ) -> tuple[list[Finding], dict[str, Evidence]]:
     """The contradictions, with evidence, of hospitals that no fork or block convicts."""
     findings: list[Finding] = []
     evidence: dict[str, Evidence] = {}
-    for (chain_id, node), contradictions in found.found.items():
-        if node in known or not chains.law.convicts(chain_id, node):
+    for (chain_id, node), contradictions in collected.by_culprit.items():
+        if node in convicted or not chains.scope.convicts(chain_id, node):
             continue
         for each in contradictions:
             finding = finding_of(each)
@@ -107,8 +115,8 @@ def _unsaid(
     return findings, evidence
 
 
-def _notes(chains: Chains) -> Iterator[str]:
-    if chains.law.anchored is None and len(chains.found) > 1:
-        yield _GENESES.format(len(chains.found))
-    if chains.law.withheld:
+def _list_notes(chains: Chains) -> Iterator[str]:
+    if chains.scope.anchored is None and len(chains.by_id) > 1:
+        yield _GENESES.format(len(chains.by_id))
+    if chains.scope.withheld:
         yield _WITHHELD

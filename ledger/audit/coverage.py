@@ -5,11 +5,16 @@ checkpoint, an anchor or a policy fixes a log up to its size. Every remaining ga
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.crypto.keys.identity import NodeId, natural
 
+from ..errors import StoreError, Violation
+from ..format.checkpoint import log_origin
 from ..format.genesis import KEYS_FROM_SEED
+from ..storage.segments import WITNESS_STATE_FILE
+from ..storage.sign_state import cosigned_heads
 from ..transparency.anchor import Anchor
 from ..transparency.policy import Policy
 from .chains import Chains
@@ -73,12 +78,12 @@ def cover(
     if level < Level.L1:
         return Coverage()
     signed = 0 if replica.latest is None else replica.latest.note.checkpoint.size
-    known = () if anchor is None else anchor.replicas
+    anchored = () if anchor is None else anchor.replicas
     return Coverage(
         checkpoint=signed,
         anchor=None
         if anchor is None
-        else next((each.size for each in known if each.replica == replica.name), 0),
+        else next((each.size for each in anchored if each.replica == replica.name), 0),
         policy=None if policy is None or unmet(replica, policy) is not None else signed,
     )
 
@@ -114,10 +119,10 @@ def gaps(
         for start, names in sorted(starts.items()):
             since = f" from height {start} on" if start else ""
             yield sentence.format(f"{', '.join(names)}{since}")
-    yield from _copies(reports)
+    yield from _report_copies(reports)
 
 
-def _copies(reports: Sequence[ReplicaReport]) -> Iterator[str]:
+def _report_copies(reports: Sequence[ReplicaReport]) -> Iterator[str]:
     """Replicas that are byte-identical to another and have no checkpoint of their own.
 
     Two hospitals may have the same bytes if both received the same votes, or one caught up from the
@@ -137,9 +142,9 @@ def _copies(reports: Sequence[ReplicaReport]) -> Iterator[str]:
                 )
 
 
-def not_ruled_out(subject: AuditTarget, seen: ReplicaScan, options: AuditOptions) -> Iterator[str]:
+def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions) -> Iterator[str]:
     """The limits of these checks, in sentences."""
-    founded = [each.founded for each in seen.chains.counting]
+    founded = [each.founded for each in scan.chains.counting]
     if any(each.keys == KEYS_FROM_SEED for each in founded):
         yield _SEED_KEYS
     if any(each.protocol == OWN for each in founded):
@@ -155,7 +160,7 @@ def not_ruled_out(subject: AuditTarget, seen: ReplicaScan, options: AuditOptions
     if subject.alone:
         yield _ALONE
     stopped: dict[int, list[str]] = {}
-    for replica in seen.replicas:
+    for replica in scan.replicas:
         if replica.torn is not None:
             kind = "a damaged" if replica.torn.damaged else "an unfinished"
             yield (
@@ -170,4 +175,31 @@ def not_ruled_out(subject: AuditTarget, seen: ReplicaScan, options: AuditOptions
         yield (
             f"There is no end block after height {height} in {', '.join(names)}. The run is"
             " unfinished, or the ledger was truncated."
+        )
+
+
+def withheld_heads(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
+    """Yield a sentence for each log whose witnesses cosigned a later checkpoint than it has.
+
+    An owner stores a checkpoint before it asks for cosignatures, and a witness notes what it
+    cosigns. That note is unsigned, so it makes an audit incomplete and convicts no hospital.
+    """
+    heads: dict[str, tuple[NodeId, int]] = {}
+    for each in replicas:
+        if each.state is not None:
+            origin = log_origin(each.state.chain_id, each.owner)
+            size = 0 if each.latest is None else each.latest.note.checkpoint.size
+            heads[origin] = each.owner, max(size, heads.get(origin, (each.owner, 0))[1])
+    later: dict[str, dict[NodeId, int]] = {}
+    for each in replicas:
+        with suppress(StoreError, Violation):  # it is absent, or its damage is a finding
+            for origin, size in cosigned_heads(each.directory / WITNESS_STATE_FILE).items():
+                if origin in heads and size > heads[origin][1]:
+                    later.setdefault(origin, {})[each.owner] = size
+    for origin, sizes in sorted(later.items()):
+        owner, size = heads[origin]
+        yield (
+            f"The newest checkpoint of {owner} covers {size} blocks, but "
+            f"{', '.join(sorted(sizes, key=natural))} noted cosigning one of "
+            f"{max(sizes.values())}. Later checkpoints may have been removed."
         )

@@ -31,7 +31,6 @@ class KeptEvidence:
     """The evidence files of a run, and the results of verifying them."""
 
     run: Path
-    """The run."""
     unread: int = 0
     """Files that were not checked: too many, too large, or unreadable."""
     empty: int = 0
@@ -40,7 +39,7 @@ class KeptEvidence:
     def judge(self, chains: Chains) -> Iterator[FaultOnChain]:
         """Yield the faults that the files prove."""
         judged = size = 0
-        for path in self._paths():
+        for path in self._list_files():
             try:
                 size += path.stat().st_size
                 if judged >= EVIDENCE_FILES_MAX or size > EVIDENCE_BYTES_MAX:
@@ -54,9 +53,9 @@ class KeptEvidence:
                 self.empty += 1
                 continue
             judged += 1
-            found = _rulings(evidence, str(path.relative_to(self.run)), chains)
-            self.empty += found is None
-            yield from found or ()
+            faults = _find_faults(evidence, str(path.relative_to(self.run)), chains)
+            self.empty += faults is None
+            yield from faults or ()
 
     @property
     def doubts(self) -> Iterator[str]:
@@ -75,7 +74,7 @@ class KeptEvidence:
             files = "1 file proves" if self.empty == 1 else f"{self.empty} files prove"
             yield f"{files} nothing in {EVIDENCE_FOLDER}/."
 
-    def _paths(self) -> list[Path]:
+    def _list_files(self) -> list[Path]:
         try:
             return sorted((self.run / EVIDENCE_FOLDER).glob("*.cbor"), key=_by_name)
         except OSError:
@@ -88,17 +87,17 @@ def _by_name(path: Path) -> tuple[bool, str]:
     return re.fullmatch(r"[a-z0-9-]+", path.stem) is None, path.stem
 
 
-def _rulings(evidence: Evidence, file: str, chains: Chains) -> Sequence[FaultOnChain] | None:
+def _find_faults(evidence: Evidence, file: str, chains: Chains) -> Sequence[FaultOnChain] | None:
     """The convictions by a file on its own chain; None if it proves nothing."""
-    chain = chains.found.get(chain_of(evidence))
+    chain = chains.by_id.get(chain_of(evidence))
     if chain is None:
         return None
     for history in chain.histories(slot_of(evidence)):
         with suppress(Violation):
-            found = check_evidence(evidence, chain.genesis, history)
-            where = found.slot, file, chain.reference.name, EvidenceSource.FILE
+            conviction = check_evidence(evidence, chain.genesis, history)
+            where = conviction.slot, file, chain.reference.name, EvidenceSource.FILE
             return [
-                FaultOnChain(chain.chain_id, RecordedFault(node, found.code, *where))
-                for node in found.culprits
+                FaultOnChain(chain.chain_id, RecordedFault(node, conviction.code, *where))
+                for node in conviction.culprits
             ]
     return None

@@ -123,8 +123,8 @@ class Coverage:
 
     def reaches(self, size: int) -> bool:
         """Whether every source that was used covers this many blocks."""
-        asked = (self.checkpoint, self.anchor, self.policy)
-        return all(each is None or each >= size for each in asked)
+        sizes = (self.checkpoint, self.anchor, self.policy)
+        return all(each is None or each >= size for each in sizes)
 
 
 @dataclass(frozen=True, slots=True)

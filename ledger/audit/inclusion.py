@@ -28,7 +28,6 @@ class ProvenRecord:
     block: Block
     """The record."""
     core_hash: Digest
-    """Its core hash."""
     owner: NodeId
     """The owner of the log that contains it."""
     checkpoint: Checkpoint

@@ -95,39 +95,39 @@ class EvidenceRecords:
             report: Receives the findings about them.
         """
         for (chain_id, _), record in self._records.items():
-            found = _shown(record, store, report)
-            if found is None or not record.accepted:
+            exhibit = _find_exhibit(record, store, report)
+            if exhibit is None or not record.accepted:
                 continue
-            name, proof = found
+            name, proof = exhibit
             code, file = record.notice.misconduct.name, str(store.path(name).relative_to(root))
             for node in record.notice.culprits:
                 if proof is EvidenceSource.RECORD or node in record.convinced:
-                    told = RecordedFault(node, code, record.height, file, record.replica, proof)
-                    yield FaultOnChain(chain_id, told)
+                    fault = RecordedFault(node, code, record.height, file, record.replica, proof)
+                    yield FaultOnChain(chain_id, fault)
 
 
-def _shown(
+def _find_exhibit(
     record: _Record, store: BlobStore, report: Report
 ) -> tuple[Digest, EvidenceSource] | None:
     """The file that proves a block's claim, or else an unreadable one that might have."""
-    shown: Digest | None = None
-    gone: Digest | None = None
+    proving: Digest | None = None
+    unreadable: Digest | None = None
     for name, is_ours in record.exhibits.items():
-        told = report if is_ours else _ignore
+        report_finding = report if is_ours else _ignore
         try:
             file = store.get(name)
             if record.accepted:
                 check_exhibit(file, record.notice, record.genesis, record.history)
-                shown = shown or name
+                proving = proving or name
         except BlobError as error:
-            gone = gone or name
+            unreadable = unreadable or name
             code = "BLOB_UNREADABLE" if store.path(name).exists() else "BLOB_MISSING"
-            told(code, record.height, name, "the file of evidence", str(error))
+            report_finding(code, record.height, name, "the file of evidence", str(error))
         except Violation as violation:
-            told("BAD_EXHIBIT", record.height, name, violation.expected, violation.found)
-    if shown is not None:
-        return shown, EvidenceSource.RECORD
-    return None if gone is None else (gone, EvidenceSource.WORD)
+            report_finding("BAD_EXHIBIT", record.height, name, violation.expected, violation.found)
+    if proving is not None:
+        return proving, EvidenceSource.RECORD
+    return None if unreadable is None else (unreadable, EvidenceSource.WORD)
 
 
 def _ignore(*_: object) -> None:

@@ -28,7 +28,7 @@ class AuditOptions:
     """The options of an audit; the default needs only the run."""
 
     level: Level = Level.L3
-    """The level to audit; `scenarios` runs the levels above L3."""
+    """The level to audit; `analysis.replay` runs the levels above L3."""
     thread_count: int = 1
     """Threads that verify signatures."""
     copies: tuple[Path, ...] = ()

@@ -39,10 +39,10 @@ class KnownRoots:
         while self._ahead and self._ahead[-1].size <= tree.size:
             pin = self._ahead.pop()
             root = tree.root() if root is None else root
-            found = root if pin.size else EMPTY_ROOT
-            if pin.root != found:
+            actual = root if pin.size else EMPTY_ROOT
+            if pin.root != actual:
                 expected = f"root {pin.root.hex()} at {pin.size} blocks, kept in {pin.source}"
-                wrong.append((pin, Violation("REWRITTEN", expected, found.hex())))
+                wrong.append((pin, Violation("REWRITTEN", expected, actual.hex())))
         return wrong
 
     def missing(self, size: int) -> list[tuple[KnownRoot, Violation]]:

@@ -33,7 +33,7 @@ Report = Callable[[str, int, Digest, str, str], None]
 
 
 @dataclass(frozen=True, slots=True)
-class _Place:
+class _ProofContext:
     """The context that the proof of an update is bound to."""
 
     slot: int
@@ -58,7 +58,7 @@ class ProofAudit:
         self._store = store
         self._counters = counters
         self._report = report
-        self._commitments: dict[tuple[_Place, UpdateEntry], bytes | None] = {}
+        self._commitments: dict[tuple[_ProofContext, UpdateEntry], bytes | None] = {}
         self._collected: dict[Digest, list[bytes | None]] = {}
         self._epochs: dict[Digest, tuple[NodeId, ...]] = {}
         self._totals: set[ModelCandidate] = set()
@@ -72,42 +72,46 @@ class ProofAudit:
         if isinstance(candidate, EpochCandidate):
             self._epochs[candidate_digest(candidate)] = candidate.members
         if isinstance(candidate, CollectionCandidate):
-            place = _Place(block.core.slot, block.core.prev, candidate.base, candidate.direction)
-            found = [
-                self._commitment(rule, place, entry, height, masked=True)
+            place = _ProofContext(
+                block.core.slot, block.core.prev, candidate.base, candidate.direction
+            )
+            commitments = [
+                self._verify_commitment(rule, place, entry, height, masked=True)
                 for entry in candidate.updates
             ]
-            self._collected[core_hash(block.core)] = found
-            self._check_hidden(candidate, height)
+            self._collected[core_hash(block.core)] = commitments
+            self._check_masked(candidate, height)
         if not isinstance(candidate, ModelCandidate) or candidate.total is None:
             return
         total = candidate.total
         if candidate.collection is None:
-            place = _Place(block.core.slot, block.core.prev, candidate.base)
-            found = [self._commitment(rule, place, entry, height) for entry in candidate.updates]
+            place = _ProofContext(block.core.slot, block.core.prev, candidate.base)
+            commitments = [
+                self._verify_commitment(rule, place, entry, height) for entry in candidate.updates
+            ]
         else:
-            found = self._collected.get(candidate.collection, [None])
+            commitments = self._collected.get(candidate.collection, [None])
         if candidate not in self._totals:
             self._totals.add(candidate)
-            self._check_total(rule, found, total, candidate.short_count, height)
+            self._check_total(rule, commitments, total, candidate.short_count, height)
 
-    def _check_hidden(self, candidate: CollectionCandidate, height: int) -> None:
+    def _check_masked(self, candidate: CollectionCandidate, height: int) -> None:
         """Check that the masked sum exists, and that each author signed its pledge."""
-        self._content(candidate.masked, height)
+        self._read_blob(candidate.masked, height)
         for entry in candidate.updates:
-            content = self._content(entry.update, height)
+            content = self._read_blob(entry.update, height)
             if content is None:
                 continue
             try:
                 check_pledge(entry, content, self._epochs.get(candidate.epoch, ()))
             except Violation as violation:
-                expected, found = violation.expected, violation.found
-                self._report(violation.code, height, entry.update, expected, found)
+                expected, actual = violation.expected, violation.found
+                self._report(violation.code, height, entry.update, expected, actual)
 
-    def _commitment(
+    def _verify_commitment(
         self,
         rule: NormRule,
-        place: _Place,
+        place: _ProofContext,
         entry: UpdateEntry,
         height: int,
         *,
@@ -118,7 +122,7 @@ class ProofAudit:
         if key in self._commitments:
             return self._commitments[key]
         self._commitments[key] = None
-        content = None if entry.proof is None else self._content(entry.proof, height)
+        content = None if entry.proof is None else self._read_blob(entry.proof, height)
         if content is None or entry.proof is None:
             return None
         self._counters.proofs += 1
@@ -137,22 +141,22 @@ class ProofAudit:
     def _check_total(
         self,
         rule: NormRule,
-        found: list[bytes | None],
+        commitments: list[bytes | None],
         total: Digest,
         short_count: int | None,
         height: int,
     ) -> None:
-        content = self._content(total, height)
-        commitments = [each for each in found if each is not None]
-        if content is None or len(commitments) < len(found):
+        content = self._read_blob(total, height)
+        verified = [each for each in commitments if each is not None]
+        if content is None or len(verified) < len(commitments):
             return  # a finding of its own
         try:
-            check_total(rule, commitments, content)
+            check_total(rule, verified, content)
             check_short_count(rule, short_count, content)
         except Violation as violation:
             self._report(violation.code, height, total, violation.expected, violation.found)
 
-    def _content(self, name: Digest, height: int) -> bytes | None:
+    def _read_blob(self, name: Digest, height: int) -> bytes | None:
         self.named.add(name)
         try:
             return self._store.get(name)

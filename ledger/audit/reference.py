@@ -39,19 +39,19 @@ def reference_of(run: Path) -> Reference:
         StoreError: When ``run`` is not a run directory.
     """
     directories = replica_directories(run)
-    begun = {each: found for each in directories for found in _genesis(each)}
-    if not begun:
+    geneses = {each: founding for each in directories for founding in _read_genesis(each)}
+    if not geneses:
         return Reference(directories[0], ())
-    named = {each.name: chain_id for each, (chain_id, _) in begun.items()}
+    chain_ids = {each.name: chain_id for each, (chain_id, _) in geneses.items()}
 
     def founders(directory: Path) -> int:
-        chain_id, genesis = begun[directory]
-        return sum(named.get(node) == chain_id for node in genesis.nodes)
+        chain_id, genesis = geneses[directory]
+        return sum(chain_ids.get(node) == chain_id for node in genesis.nodes)
 
-    main, _ = begun[max(begun, key=founders)]
-    on_it = [each for each in begun if named[each.name] == main]
-    others = tuple(name for name, chain_id in named.items() if chain_id != main)
-    return Reference(on_it[0] if len(on_it) == 1 else _longest(on_it), others)
+    main, _ = geneses[max(geneses, key=founders)]
+    on_it = [each for each in geneses if chain_ids[each.name] == main]
+    others = tuple(name for name, chain_id in chain_ids.items() if chain_id != main)
+    return Reference(on_it[0] if len(on_it) == 1 else _choose_longest(on_it), others)
 
 
 def undisputed_replica(run: Path) -> Path:
@@ -69,9 +69,9 @@ def undisputed_replica(run: Path) -> Path:
     return reference.directory
 
 
-def _longest(directories: list[Path]) -> Path:
+def _choose_longest(directories: list[Path]) -> Path:
     """The longest replica that is certified up to its end; else the longest certified prefix."""
-    counts = {each: _record_count(each) for each in directories}
+    counts = {each: _count_records(each) for each in directories}
     heights = {}
     for each in sorted(directories, key=lambda each: -counts[each]):
         heights[each] = _signed_height(each)
@@ -80,7 +80,7 @@ def _longest(directories: list[Path]) -> Path:
     return max(directories, key=lambda each: heights[each])
 
 
-def _genesis(directory: Path) -> Iterator[tuple[Digest, Genesis]]:
+def _read_genesis(directory: Path) -> Iterator[tuple[Digest, Genesis]]:
     """Yield the genesis of a replica; nothing if it does not begin with one."""
     with suppress(StoreError, Violation):
         record = next(read_records(directory), None)
@@ -89,7 +89,7 @@ def _genesis(directory: Path) -> Iterator[tuple[Digest, Genesis]]:
             yield value, chain.start(block, value).genesis
 
 
-def _record_count(directory: Path) -> int:
+def _count_records(directory: Path) -> int:
     """The number of a replica's records, valid or not; an unreadable tail counts as one."""
     count = 0
     try:

@@ -64,12 +64,12 @@ def replica_directories(run: Path) -> list[Path]:
     """
     ledger = run / LEDGER_FOLDER
     try:
-        found = [path for path in ledger.iterdir() if _is_replica(path)]
+        replicas = [path for path in ledger.iterdir() if _is_replica(path)]
     except OSError as error:
         raise StoreError(f"{run} is not a run: cannot read {ledger}: {error.strerror}") from None
-    if not found:
+    if not replicas:
         raise StoreError(f"{run} is not a run: {ledger} contains no replica")
-    return sorted(found, key=lambda path: natural(path.name))
+    return sorted(replicas, key=lambda path: natural(path.name))
 
 
 def _is_replica(path: Path) -> bool:
@@ -98,11 +98,11 @@ def passed_over(subject: AuditTarget) -> tuple[Path, ...]:
 
     They are not read, and no result depends on them.
     """
-    found: list[Path] = []
+    foreign: list[Path] = []
     for each in subject.replicas:
         with suppress(StoreError):  # a finding of that replica
-            found += contents(each).others
+            foreign += contents(each).others
     if not subject.alone:
-        found += set((subject.root / LEDGER_FOLDER).iterdir()) - set(subject.replicas)
-    found += BlobStore(subject.root / BLOBS_FOLDER).strays()
-    return tuple(sorted(found))
+        foreign += set((subject.root / LEDGER_FOLDER).iterdir()) - set(subject.replicas)
+    foreign += BlobStore(subject.root / BLOBS_FOLDER).strays()
+    return tuple(sorted(foreign))

@@ -23,18 +23,18 @@ def describe(statement: Statement) -> str:
         case Vote():
             return f"for {short(statement.value)}"
         case _:
-            return f"{kind_of(statement)} {_in_words(statement_body(statement)[1:])}"
+            return f"{kind_of(statement)} {_format_value(statement_body(statement)[1:])}"
 
 
-def _in_words(said: Value) -> str:
+def _format_value(value: Value) -> str:
     """Format numbers in full, digests abbreviated, and lists in brackets."""
-    match said:
+    match value:
         case bytes():
-            return short(Digest(said))
+            return short(Digest(value))
         case list():
-            return f"[{', '.join(map(_in_words, said))}]"
+            return f"[{', '.join(map(_format_value, value))}]"
         case _:
-            return repr(said)
+            return repr(value)
 
 
 def short(value: Digest) -> str:

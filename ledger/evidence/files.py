@@ -6,7 +6,7 @@
     rows           a signed update
     updates        two signed updates of one slot
     opening        a masked update, and its author's answer (`ledger.format.collection`)
-    claim          what somebody said of a mask, and the seed that it comes from
+    claim          a signed claim about a mask, and the seed that it comes from
     shares         a pledge, and shares that its author dealt
     sum            all masked updates of a collection, and their sum as its proposer signed it
 
@@ -54,9 +54,7 @@ class Equivocation:
     chain_id: Annotated[Digest, "chain"]
     """The chain that both are about."""
     first: Annotated[Signed[Statement], SIGNED]
-    """One of them."""
     second: Annotated[Signed[Statement], SIGNED]
-    """The other."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,9 +62,7 @@ class ForkEvidence:
     """Two blocks with certificates for one slot."""
 
     first: Annotated[Block, _BLOCK]
-    """One of them."""
     second: Annotated[Block, _BLOCK]
-    """The other."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +70,6 @@ class SignedUpdate:
     """An update as its author signed it."""
 
     chain_id: Annotated[Digest, "chain"]
-    """The chain."""
     slot: int
     """The slot of the update."""
     parent: Digest
@@ -105,9 +100,7 @@ class TwoUpdates:
     """Two updates that one author signed for one slot; a correct author only resends one."""
 
     first: SignedUpdate
-    """One of them."""
     second: SignedUpdate
-    """The other."""
 
 
 _Collection = Annotated[Block, _BLOCK]
@@ -192,7 +185,6 @@ class FalseShares:
     author: NodeId
     """The dealer."""
     pledge: _Pledge
-    """Its pledge."""
     number: int
     """The index of the seed."""
     shares: tuple[tuple[NodeId, Annotated[bytes, range(SHARE_SIZE, SHARE_SIZE + 1)]], ...]
@@ -218,7 +210,7 @@ _EVIDENCE: Codec[Evidence] = union(_KINDS, "evidence")
 
 def misconduct_of(evidence: Evidence) -> Misconduct:
     """The kind of misconduct that evidence claims."""
-    return next(Misconduct(kind) for kind, made in _KINDS.items() if isinstance(evidence, made))
+    return next(Misconduct(kind) for kind, cls in _KINDS.items() if isinstance(evidence, cls))
 
 
 def slot_of(evidence: Evidence) -> int:
@@ -275,8 +267,8 @@ def evidence_subject(evidence: Evidence) -> Digest:
     """The digest of evidence without signatures; independent of its finder and of its order."""
     match evidence:
         case Equivocation(chain_id=chain_id, first=first, second=second):
-            said = sorted(encode(STATEMENT.write(each.statement)) for each in (first, second))
-            about: Value = [chain_id, first.node, *said]
+            statements = sorted(encode(STATEMENT.write(each.statement)) for each in (first, second))
+            about: Value = [chain_id, first.node, *statements]
         case ForkEvidence(first=one, second=other):
             about = [one.core.chain, *sorted((core_hash(one.core), core_hash(other.core)))]
         case SignedUpdate(chain_id=chain_id, entry=entry):

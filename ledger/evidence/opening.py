@@ -55,21 +55,21 @@ def convicted(
         Violation: It proves nothing.
     """
     if evidence.collection.core.chain != chain_id:
-        expected, found = chain_id.hex(), evidence.collection.core.chain.hex()
-        raise Violation("BAD_CHAIN", f"chain {expected}", found)
+        expected, actual = chain_id.hex(), evidence.collection.core.chain.hex()
+        raise Violation("BAD_CHAIN", f"chain {expected}", actual)
     if genesis.norm is None:
         raise Violation("NO_CONTRADICTION", "a coalition that proves norms", "another")
     _check_epoch(evidence)
     try:
         match evidence:
             case FalseOpening():
-                return _other_update(evidence, genesis.norm, members)
+                return _verify_false_opening(evidence, genesis.norm, members)
             case FalseClaim():
-                return _false_claim(evidence, genesis.norm, members)
+                return _verify_false_claim(evidence, genesis.norm, members)
             case FalseSum():
-                return _false_sum(evidence, genesis.norm, members)
+                return _verify_false_sum(evidence, genesis.norm, members)
             case FalseShares():
-                return _false_shares(evidence, members)
+                return _verify_false_shares(evidence, members)
     except (MaskingError, ProofError) as error:
         raise Violation("NO_CONTRADICTION", "a proof and a seed of its slot", str(error)) from None
 
@@ -110,8 +110,8 @@ def shown_by(
     from tclearn.crypto.norm_proof.wire import decode_proof
 
     proof = decode_proof(params_of(rule), decode_proof_file(proof_file).proof)
-    own: dict[str, Values] = {name: _values(data) for name, data in answer.own}
-    others: dict[str, Values] = {name: _values(data) for name, data in answer.others}
+    own: dict[str, Values] = {name: _read_values(data) for name, data in answer.own}
+    others: dict[str, Values] = {name: _read_values(data) for name, data in answer.others}
     claims = Claims(own, others)
     z = proof.z[: function.params.payload]
     return Shown(function, z, Mask(masking, response), own_seed, claims)
@@ -125,7 +125,7 @@ def masked_payload(rule: NormRule, data: bytes, expected: Digest) -> "Words":
     """
     from tclearn.crypto.masking import payload_count
 
-    return _words(data, payload_count(params_of(rule)), expected)
+    return _read_vector(data, payload_count(params_of(rule)), expected)
 
 
 def masked_response(rule: NormRule, data: bytes, proof_file: bytes) -> "Words":
@@ -139,8 +139,8 @@ def masked_response(rule: NormRule, data: bytes, proof_file: bytes) -> "Words":
     from tclearn.crypto.norm_proof.wire import decode_proof
 
     params = params_of(rule)
-    named = decode_proof(params, decode_proof_file(proof_file).proof).mask_digest
-    return _words(data, response_count(params), Digest(named))
+    mask_digest = decode_proof(params, decode_proof_file(proof_file).proof).mask_digest
+    return _read_vector(data, response_count(params), Digest(mask_digest))
 
 
 def values_bytes(values: "Values") -> bytes:
@@ -148,28 +148,28 @@ def values_bytes(values: "Values") -> bytes:
     return b"".join(each.to_bytes(4, "little") for each in values)
 
 
-def _values(data: bytes) -> "Values":
+def _read_values(data: bytes) -> "Values":
     return tuple(int.from_bytes(data[start : start + 4], "little") for start in range(0, 16, 4))
 
 
-def _words(data: bytes, count: int, expected: Digest) -> "Words":
+def _read_vector(data: bytes, count: int, expected: Digest) -> "Words":
     from tclearn.crypto.masking import read_words
 
-    found = read_words(data, count)
-    if found is None or sha256(data) != expected:
+    words = read_words(data, count)
+    if words is None or sha256(data) != expected:
         raise Violation("BAD_PAYLOAD", f"the masked vector {expected.hex()}", sha256(data).hex())
-    return found
+    return words
 
 
-def _other_update(
+def _verify_false_opening(
     evidence: FalseOpening, rule: NormRule, members: Membership
 ) -> tuple[NodeId, str]:
     from tclearn.crypto.masking import is_proven
 
     answer = evidence.answer
-    value, candidate = _collection(evidence.collection)
+    value, candidate = _read_collection(evidence.collection)
     _check_answer(answer, evidence.signature, value, evidence.collection, members)
-    entry = _entry(candidate, answer.node)
+    entry = _find_entry(candidate, answer.node)
     pledge = check_pledge(entry, evidence.pledge, evidence.epoch.members)
     payload = masked_payload(rule, evidence.payload, pledge.payload)
     function = author_functional(rule, value, entry, evidence.proof)
@@ -179,8 +179,8 @@ def _other_update(
     partners = tuple(name for name, _ in answer.own)
     if partners != tuple(name for name, _ in pledge.packets):
         raise Violation("BAD_ANSWER", "a claim for each mask", ", ".join(partners))
-    said = (payload, response, evidence.own_seed, evidence.proof, answer, function)
-    if is_proven(shown_by(rule, *said)):
+    revealed = (payload, response, evidence.own_seed, evidence.proof, answer, function)
+    if is_proven(shown_by(rule, *revealed)):
         raise Violation(
             "NO_CONTRADICTION",
             "a masked update that differs from the proven one",
@@ -191,35 +191,39 @@ def _other_update(
     )
 
 
-def _false_claim(evidence: FalseClaim, rule: NormRule, members: Membership) -> tuple[NodeId, str]:
+def _verify_false_claim(
+    evidence: FalseClaim, rule: NormRule, members: Membership
+) -> tuple[NodeId, str]:
     from tclearn.crypto.masking import pair_claim
 
     answer, author, partner = evidence.answer, evidence.author, evidence.partner
-    value, candidate = _collection(evidence.collection)
+    value, candidate = _read_collection(evidence.collection)
     _check_answer(answer, evidence.signature, value, evidence.collection, members)
     if answer.node not in (author, partner):
         raise Violation("BAD_ANSWER", f"a mask of {answer.node}", f"one of {author} and {partner}")
-    function = author_functional(rule, value, _entry(candidate, author), evidence.proof)
+    function = author_functional(rule, value, _find_entry(candidate, author), evidence.proof)
     place = (evidence.epoch, (author, partner), evidence.collection.core.slot)
     check_pair_seed(*place, evidence.seed, evidence.path)
-    said = (
+    claim = (
         dict(answer.own).get(partner) if answer.node == author else dict(answer.others).get(author)
     )
-    if said == values_bytes(pair_claim(function, evidence.seed, author, partner)):
+    if claim == values_bytes(pair_claim(function, evidence.seed, author, partner)):
         raise Violation("NO_CONTRADICTION", "a false claim about a mask", "a true one")
     return answer.node, f"{answer.node} signed a false claim about the mask of {author}"
 
 
-def _false_sum(evidence: FalseSum, rule: NormRule, members: Membership) -> tuple[NodeId, str]:
+def _verify_false_sum(
+    evidence: FalseSum, rule: NormRule, members: Membership
+) -> tuple[NodeId, str]:
     from tclearn.crypto.masking import added, word_bytes
 
-    value, candidate = _collection(evidence.collection)
-    proposer = _proposer(evidence.collection, value, members)
+    value, candidate = _read_collection(evidence.collection)
+    proposer = _verify_proposer(evidence.collection, value, members)
     pledges, payloads = dict(evidence.pledges), dict(evidence.payloads)
     authors = [entry.author for entry in candidate.updates]
     if sorted(pledges) != authors or sorted(payloads) != authors:
         raise Violation("BAD_PAYLOAD", "the masked update of each author", "others")
-    found = [
+    vectors = [
         masked_payload(
             rule,
             payloads[entry.author],
@@ -229,17 +233,17 @@ def _false_sum(evidence: FalseSum, rule: NormRule, members: Membership) -> tuple
     ]
     if sha256(evidence.masked) != candidate.masked:
         raise Violation("BAD_PAYLOAD", f"the sum {candidate.masked.hex()}", "another")
-    if word_bytes(added(found)) == evidence.masked:
+    if word_bytes(added(vectors)) == evidence.masked:
         raise Violation("NO_CONTRADICTION", "a sum that is not that of the updates", "their sum")
     return proposer, f"{proposer} signed a false sum of the masked updates"
 
 
-def _false_shares(evidence: FalseShares, members: Membership) -> tuple[NodeId, str]:
+def _verify_false_shares(evidence: FalseShares, members: Membership) -> tuple[NodeId, str]:
     author, epoch = evidence.author, evidence.epoch
-    _, candidate = _collection(evidence.collection)
+    _, candidate = _read_collection(evidence.collection)
     _check_author(evidence.collection, candidate, author, members)
     shares = dict(evidence.shares)
-    pledge = check_pledge(_entry(candidate, author), evidence.pledge, epoch.members)
+    pledge = check_pledge(_find_entry(candidate, author), evidence.pledge, epoch.members)
     for holder, share in shares.items():
         check_share(epoch.members, author, pledge, holder, evidence.number, share)
     needed = threshold_of(members)
@@ -259,20 +263,20 @@ def _false_shares(evidence: FalseShares, members: Membership) -> tuple[NodeId, s
 
 def _check_epoch(evidence: Opening) -> None:
     """Check that the given keys are those that the collection names."""
-    _, candidate = _collection(evidence.collection)
-    found = candidate_digest(evidence.epoch)
-    if found != candidate.epoch:
-        raise Violation("BAD_EPOCH", f"the keys {candidate.epoch.hex()}", found.hex())
+    _, candidate = _read_collection(evidence.collection)
+    actual = candidate_digest(evidence.epoch)
+    if actual != candidate.epoch:
+        raise Violation("BAD_EPOCH", f"the keys {candidate.epoch.hex()}", actual.hex())
 
 
-def _collection(block: Block) -> tuple[Digest, CollectionCandidate]:
+def _read_collection(block: Block) -> tuple[Digest, CollectionCandidate]:
     body = block.core.body
     if not isinstance(body, CollectionCandidate):
         raise Violation("BAD_COLLECTION", "a collection", block.core.type.value)
     return core_hash(block.core), body
 
 
-def _entry(candidate: CollectionCandidate, author: NodeId) -> UpdateEntry:
+def _find_entry(candidate: CollectionCandidate, author: NodeId) -> UpdateEntry:
     for entry in candidate.updates:
         if entry.author == author:
             return entry
@@ -301,7 +305,7 @@ def _check_author(
     if key is None or author not in signatures:
         raise Violation("BAD_SIGNATURE", f"a masked update signed by {author}", "none")
     place = core.chain, core.slot, core.prev, candidate.base
-    signed = update_attestation(*place, _entry(candidate, author))
+    signed = update_attestation(*place, _find_entry(candidate, author))
     try:
         verify_value(key, signed.label, signed.fields, signatures[author])
     except SignatureError as error:
@@ -309,16 +313,16 @@ def _check_author(
         raise Violation("BAD_SIGNATURE", expected, str(error)) from None
 
 
-def _proposer(block: Block, value: Digest, members: Membership) -> NodeId:
+def _verify_proposer(block: Block, value: Digest, members: Membership) -> NodeId:
     """The signer of a collection's proposal."""
     proposer, seal, body = block.core.proposer, block.seal.proposal, block.core.body
     key = None if proposer is None else members.nodes.get(proposer)
     if proposer is None or seal is None or key is None or seal.accepted != value:
         raise Violation("BAD_PROPOSAL", "a collection with its signed proposal", "none")
-    assert isinstance(body, CollectionCandidate)  # noqa: S101 - `_collection` has looked
-    said = Proposal(block.core.slot, candidate_digest(body), seal.accepted, seal.rejected)
+    assert isinstance(body, CollectionCandidate)  # noqa: S101 - checked by the caller
+    proposal = Proposal(block.core.slot, candidate_digest(body), seal.accepted, seal.rejected)
     digests = members.digests
-    label, fields = signing_fields(said, block.core.chain, proposer, digests[proposer])
+    label, fields = signing_fields(proposal, block.core.chain, proposer, digests[proposer])
     try:
         verify_value(key, label, fields, seal.signature)
     except SignatureError as error:

@@ -98,8 +98,8 @@ def check_share(
     from tclearn.crypto.masking import share_digest
 
     count = len(members)
-    known = holder in members and number < count
-    if not known or sha256(share) != share_digest(
+    was_dealt = holder in members and number < count
+    if not was_dealt or sha256(share) != share_digest(
         pledge.shares, count, members.index(holder), number
     ):
         raise MaskingError(f"share of {author} by {holder}: expected the one that was dealt")

@@ -121,11 +121,11 @@ def check_exhibit(
     Raises:
         Violation: It does not.
     """
-    shown = notice_of(decode_evidence(file), genesis, history)
-    if shown != notice:
+    proven = notice_of(decode_evidence(file), genesis, history)
+    if proven != notice:
         expected = f"evidence against {names(notice.culprits)} of {short(notice.subject)}"
-        found = f"against {names(shown.culprits)} of {short(shown.subject)}"
-        raise Violation("BAD_EXHIBIT", expected, found)
+        actual = f"against {names(proven.culprits)} of {short(proven.subject)}"
+        raise Violation("BAD_EXHIBIT", expected, actual)
 
 
 def check_evidence(
@@ -141,25 +141,25 @@ def check_evidence(
     Raises:
         Violation: It proves nothing; the error names the rule, and the expected and found values.
     """
-    court = _court(genesis, history, slot_of(evidence))
+    context = _build_context(genesis, history, slot_of(evidence))
     if isinstance(evidence, Opening):
-        culprit, why = convicted(evidence, court.genesis, court.chain_id, court.members)
-        explanation = f"in slot {slot_of(evidence)} {why}{_reservation(court)}"
+        culprit, why = convicted(evidence, context.genesis, context.chain_id, context.members)
+        explanation = f"in slot {slot_of(evidence)} {why}{_key_caveat(context)}"
         return Conviction(misconduct_of(evidence), slot_of(evidence), (culprit,), explanation)
     match evidence:
         case Equivocation():
-            return _check_equivocation(evidence, court)
+            return _check_equivocation(evidence, context)
         case ForkEvidence():
-            return _check_fork(evidence, court)
+            return _check_fork(evidence, context)
         case FalseProof():
-            return _check_false_proof(evidence, court)
+            return _check_false_proof(evidence, context)
         case FalseRowCount():
-            return _check_false_count(evidence, court)
+            return _check_false_count(evidence, context)
         case TwoUpdates():
-            return _check_two_updates(evidence, court)
+            return _check_two_updates(evidence, context)
 
 
-def _court(block: Block, history: Sequence[Membership], slot: int) -> SealContext:
+def _build_context(block: Block, history: Sequence[Membership], slot: int) -> SealContext:
     """The members of the slot in question, with the founders' proofs of possession verified."""
     value = core_hash(block.core)
     genesis = chain.start(block, value).genesis
@@ -168,46 +168,46 @@ def _court(block: Block, history: Sequence[Membership], slot: int) -> SealContex
     return SealContext(genesis, value, None, deciding(history or (founding(genesis),), slot))
 
 
-def _reservation(court: SealContext) -> str:
+def _key_caveat(context: SealContext) -> str:
     """The caveat that ends every explanation if the keys are not secret."""
-    return _SEED_KEYS if court.genesis.keys == KEYS_FROM_SEED else ""
+    return _SEED_KEYS if context.genesis.keys == KEYS_FROM_SEED else ""
 
 
-def _check_equivocation(evidence: Equivocation, court: SealContext) -> Conviction:
+def _check_equivocation(evidence: Equivocation, context: SealContext) -> Conviction:
     first, second = evidence.first, evidence.second
     node, slot = first.node, first.statement.slot
-    _check_same("BAD_CHAIN", "chain", court.chain_id.hex(), evidence.chain_id.hex())
+    _check_same("BAD_CHAIN", "chain", context.chain_id.hex(), evidence.chain_id.hex())
     _check_same("TWO_NODES", "a second statement of", node, second.node)
     _check_same("TWO_SLOTS", "a second statement of slot", str(slot), str(second.statement.slot))
     kinds = [kind_of(signed.statement) for signed in (first, second)]
     # Compare the signed content, not its encoding: one signature must not convict.
-    if _said(first.statement) == _said(second.statement):
+    if _signed_content(first.statement) == _signed_content(second.statement):
         raise Violation("SAME_STATEMENT", f"two {kinds[0]}s that differ", "the same one twice")
     why = contradiction(first.statement, second.statement)
     if why is None:
-        found = f"a {kinds[0]} and a {kinds[1]} that are consistent"
-        raise Violation("NO_CONTRADICTION", f"two contradictory statements by {node}", found)
+        actual = f"a {kinds[0]} and a {kinds[1]} that are consistent"
+        raise Violation("NO_CONTRADICTION", f"two contradictory statements by {node}", actual)
     for signed in (first, second):
-        _check_signed(signed, court)
+        _check_signed(signed, context)
     return Conviction(
         Misconduct.EQUIVOCATION,
         slot,
         (node,),
         f"{node} signed two contradictory statements in slot {slot} ({why}):"
-        f" {describe(first.statement)}; and {describe(second.statement)}{_reservation(court)}",
+        f" {describe(first.statement)}; and {describe(second.statement)}{_key_caveat(context)}",
     )
 
 
-def _said(statement: Statement) -> Value:
+def _signed_content(statement: Statement) -> Value:
     """The content of a statement that a node's signature covers, in one slot of one chain."""
     return [claimed_quorum_set(statement), *statement_body(statement)]
 
 
-def _check_fork(evidence: ForkEvidence, court: SealContext) -> Conviction:
+def _check_fork(evidence: ForkEvidence, context: SealContext) -> Conviction:
     cores = (evidence.first.core, evidence.second.core)
     slot = cores[0].slot
     for core in cores:
-        _check_same("BAD_CHAIN", "chain", court.chain_id.hex(), core.chain.hex())
+        _check_same("BAD_CHAIN", "chain", context.chain_id.hex(), core.chain.hex())
         _check_same("BAD_SLOT", "a block of height", str(core.slot), str(core.height))
     _check_same("TWO_SLOTS", "a second block of slot", str(slot), str(cores[1].slot))
     values = [core_hash(core) for core in cores]
@@ -215,7 +215,8 @@ def _check_fork(evidence: ForkEvidence, court: SealContext) -> Conviction:
         raise Violation("SAME_BLOCK", "two blocks that differ", f"{values[0].hex()} twice")
     blocks = (evidence.first, evidence.second)
     votes = [
-        _check_certificate(block, value, court) for block, value in zip(blocks, values, strict=True)
+        _check_certificate(block, value, context)
+        for block, value in zip(blocks, values, strict=True)
     ]
     culprits = double_voters(*votes)
     decided = f"slot {slot} was decided twice, for {short(values[0])} and for {short(values[1])}: "
@@ -228,13 +229,13 @@ def _check_fork(evidence: ForkEvidence, court: SealContext) -> Conviction:
             "changes between them identify the faulty nodes"
         )
     else:
-        quorums = [decided_quorum(each, court.members.quorum_sets) for each in votes]
+        quorums = [decided_quorum(each, context.members.quorum_sets) for each in votes]
         verdict = (
             f"{names(quorums[0])} and {names(quorums[1])} are disjoint quorums of the genesis, so "
             "all nodes may be honest"
         )
     return Conviction(
-        Misconduct.FORK, slot, culprits, decided + verdict + _reservation(court), apart=not both
+        Misconduct.FORK, slot, culprits, decided + verdict + _key_caveat(context), apart=not both
     )
 
 
@@ -249,41 +250,43 @@ def double_voters(
     )
 
 
-def _check_certificate(block: Block, value: Digest, court: SealContext) -> dict[NodeId, Statement]:
+def _check_certificate(
+    block: Block, value: Digest, context: SealContext
+) -> dict[NodeId, Statement]:
     """The votes of a block by node; they must contain a quorum, and all must verify."""
     for seal in block.seal.votes:
-        check_vote_kind(seal, court.genesis.protocol)
-    check_all(check_votes(block, value, court, "BAD_SIGNATURE"))
-    return votes_of(block, value, court)
+        check_vote_kind(seal, context.genesis.protocol)
+    check_all(check_votes(block, value, context, "BAD_SIGNATURE"))
+    return votes_of(block, value, context)
 
 
-def _check_update_signed(evidence: SignedUpdate, court: SealContext) -> None:
+def _check_update_signed(evidence: SignedUpdate, context: SealContext) -> None:
     """Check that the author of an update signed it on this chain."""
-    _check_same("BAD_CHAIN", "chain", court.chain_id.hex(), evidence.chain_id.hex())
+    _check_same("BAD_CHAIN", "chain", context.chain_id.hex(), evidence.chain_id.hex())
     author = evidence.entry.author
-    key = court.members.nodes.get(author)
+    key = context.members.nodes.get(author)
     if key is None:
-        raise Violation("UNKNOWN_SIGNER", f"one of {names(court.members.nodes)}", author)
+        raise Violation("UNKNOWN_SIGNER", f"one of {names(context.members.nodes)}", author)
     signed = attested(evidence)
     place = (author, key, signed.label, signed.fields)
     check_all([SignatureCheck("BAD_SIGNATURE", *place, evidence.signature)])
 
 
-def _check_false_count(evidence: FalseRowCount, court: SealContext) -> Conviction:
+def _check_false_count(evidence: FalseRowCount, context: SealContext) -> Conviction:
     entry, slot = evidence.entry, evidence.slot
     author, claimed = entry.author, entry.sample_count
-    committed = court.genesis.row_counts.get(author)
+    committed = context.genesis.row_counts.get(author)
     if committed is None:
         raise Violation("NO_CONTRADICTION", "an author that has committed to its rows", author)
     if claimed <= committed:
         raise Violation("NO_CONTRADICTION", f"more than {committed} rows", str(claimed))
-    _check_update_signed(evidence, court)
+    _check_update_signed(evidence, context)
     why = f"that claims {claimed} rows, but committed to {committed}"
-    explanation = f"{author} signed an update in slot {slot} {why}{_reservation(court)}"
+    explanation = f"{author} signed an update in slot {slot} {why}{_key_caveat(context)}"
     return Conviction(Misconduct.ROWS, slot, (author,), explanation)
 
 
-def _check_two_updates(evidence: TwoUpdates, court: SealContext) -> Conviction:
+def _check_two_updates(evidence: TwoUpdates, context: SealContext) -> Conviction:
     pair = (evidence.first, evidence.second)
     author, slot = pair[0].entry.author, pair[0].slot
     _check_same("TWO_NODES", "a second update of", author, pair[1].entry.author)
@@ -292,39 +295,39 @@ def _check_two_updates(evidence: TwoUpdates, court: SealContext) -> Conviction:
     if attested(pair[0]) == attested(pair[1]):
         raise Violation("SAME_STATEMENT", "two updates that differ", "the same one twice")
     for each in pair:
-        _check_update_signed(each, court)
+        _check_update_signed(each, context)
     names = " and ".join(short(each.entry.update) for each in pair)
-    explanation = f"{author} signed two updates in slot {slot}: {names}{_reservation(court)}"
+    explanation = f"{author} signed two updates in slot {slot}: {names}{_key_caveat(context)}"
     return Conviction(Misconduct.UPDATES, slot, (author,), explanation)
 
 
-def _check_false_proof(evidence: FalseProof, court: SealContext) -> Conviction:
-    entry, rule = evidence.entry, court.genesis.norm
+def _check_false_proof(evidence: FalseProof, context: SealContext) -> Conviction:
+    entry, rule = evidence.entry, context.genesis.norm
     author, slot = entry.author, evidence.slot
     if rule is None:
         raise Violation("NO_CONTRADICTION", "a coalition that requires proofs", "one that does not")
-    _check_update_signed(evidence, court)
+    _check_update_signed(evidence, context)
     place = slot, evidence.parent, evidence.base
     try:
         file = check_update_proof(rule, entry, *place, evidence.file)
-        if not court.genesis.masks:
+        if not context.genesis.masks:
             check_committed(rule, entry, file)
     except Violation as violation:
         if violation.code != "BAD_PROOF":
             raise
         why = f"with an invalid norm proof: {violation.found}"
-        explanation = f"{author} signed an update in slot {slot} {why}{_reservation(court)}"
+        explanation = f"{author} signed an update in slot {slot} {why}{_key_caveat(context)}"
         return Conviction(Misconduct.NORM, slot, (author,), explanation)
     raise Violation("NO_CONTRADICTION", "a proof that does not verify", "one that does")
 
 
-def _check_signed(signed: Signed[Statement], court: SealContext) -> None:
+def _check_signed(signed: Signed[Statement], context: SealContext) -> None:
     """Check that a node of the genesis signed a statement on this chain."""
-    if signed.node not in court.members.nodes:
-        raise Violation("UNKNOWN_SIGNER", f"one of {names(court.members.nodes)}", signed.node)
-    check_all([signature_check("BAD_SIGNATURE", signed, court)])
+    if signed.node not in context.members.nodes:
+        raise Violation("UNKNOWN_SIGNER", f"one of {names(context.members.nodes)}", signed.node)
+    check_all([signature_check("BAD_SIGNATURE", signed, context)])
 
 
-def _check_same(code: str, what: str, expected: str, found: str) -> None:
-    if expected != found:
-        raise Violation(code, f"{what} {expected}", found)
+def _check_same(code: str, what: str, expected: str, actual: str) -> None:
+    if expected != actual:
+        raise Violation(code, f"{what} {expected}", actual)

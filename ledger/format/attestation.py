@@ -70,8 +70,8 @@ def attestations(
                 for entry in body.updates
             )
         case OpinionNotice():
-            said: list[Value] = [*place, body.expert, body.model, body.rating, body.text]
-            return (Attestation(body.expert, "tclearn/opinion/v1", said),)
+            fields: list[Value] = [*place, body.expert, body.model, body.rating, body.text]
+            return (Attestation(body.expert, "tclearn/opinion/v1", fields),)
         case QualityNotice():
             return tuple(
                 Attestation(
@@ -82,15 +82,15 @@ def attestations(
                 for reviewer, score in body.reviews
             )
         case RollBackNotice():
-            said = [*place, body.author, body.height, body.model, body.reason]
-            said += [] if body.recall is None else [RECALL_EVIDENCE.write(body.recall)]
-            return (Attestation(body.author, "tclearn/roll-back/v1", said),)
+            fields = [*place, body.author, body.height, body.model, body.reason]
+            fields += [] if body.recall is None else [RECALL_EVIDENCE.write(body.recall)]
+            return (Attestation(body.author, "tclearn/roll-back/v1", fields),)
         case MembershipNotice():
             if body.action not in _OWN_ACTIONS:
                 return ()
-            said = [*place, body.node, body.action.value, body.subject, body.reason]
-            said += [] if body.remaining is None else [body.remaining]
-            return (Attestation(body.node, "tclearn/membership/v1", said),)
+            fields = [*place, body.node, body.action.value, body.subject, body.reason]
+            fields += [] if body.remaining is None else [body.remaining]
+            return (Attestation(body.node, "tclearn/membership/v1", fields),)
         case EndCandidate() | EpochCandidate() | EvidenceNotice() | Genesis() | None:
             return ()
 

@@ -181,7 +181,7 @@ def cosign(key: PrivateKey, name: str, checkpoint: Checkpoint, timestamp: int) -
         CheckpointError: The key is of another algorithm, or the name or the time cannot be signed.
     """
     _check_cosigning(key.public_key)
-    message = _message(name, checkpoint, timestamp)
+    message = _build_message(name, checkpoint, timestamp)
     return Cosignature(name, key_id(name, key.public_key), timestamp, sign(key, message))
 
 
@@ -195,12 +195,12 @@ def verify_cosignature(
     """
     _check_cosigning(public_key)
     _check_known(name, key_id(name, public_key), cosignature)
-    message = _message(name, checkpoint, cosignature.timestamp)
+    message = _build_message(name, checkpoint, cosignature.timestamp)
     try:
         verify(public_key, cosignature.signature, message)
     except SignatureError as error:
         raise CheckpointError(
-            f"a cosignature by {shown(name)} of {_described(checkpoint)}", str(error)
+            f"a cosignature by {shown(name)} of {_describe(checkpoint)}", str(error)
         ) from None
 
 
@@ -222,7 +222,7 @@ def verify_ed25519(key: VerifierKey, note: Note) -> None:
             verify(key.public_key, line.body, note_text(note), context=None)
         except SignatureError as error:
             raise CheckpointError(
-                f"a signature by {shown(key.name)} of {_described(note.checkpoint)}", str(error)
+                f"a signature by {shown(key.name)} of {_describe(note.checkpoint)}", str(error)
             ) from None
 
 
@@ -289,7 +289,7 @@ def _parse_signature(line: bytes) -> Cosignature | OtherSignature:
     return Cosignature(name, signer, int.from_bytes(body[:8]), body[8:])
 
 
-def _message(name: str, checkpoint: Checkpoint, timestamp: int) -> bytes:
+def _build_message(name: str, checkpoint: Checkpoint, timestamp: int) -> bytes:
     """The cosigned_message of C2SP tlog-cosignature for a whole tree: its start is 0."""
     check_name(name)
     if not 0 <= timestamp <= TIMESTAMP_MAX:
@@ -297,9 +297,9 @@ def _message(name: str, checkpoint: Checkpoint, timestamp: int) -> bytes:
     return b"".join(
         (
             _MESSAGE_LABEL,
-            _prefixed(name),
+            _prefix_length(name),
             timestamp.to_bytes(8),
-            _prefixed(checkpoint.origin),
+            _prefix_length(checkpoint.origin),
             (0).to_bytes(8),
             checkpoint.size.to_bytes(8),
             checkpoint.root,
@@ -307,7 +307,7 @@ def _message(name: str, checkpoint: Checkpoint, timestamp: int) -> bytes:
     )
 
 
-def _prefixed(text: str) -> bytes:
+def _prefix_length(text: str) -> bytes:
     data = text.encode()
     return len(data).to_bytes(1) + data
 
@@ -337,5 +337,5 @@ def _check_signer(name: str, signer: bytes) -> None:
         raise CheckpointError(f"a key id of {KEY_ID_SIZE} bytes", str(len(signer)))
 
 
-def _described(checkpoint: Checkpoint) -> str:
+def _describe(checkpoint: Checkpoint) -> str:
     return f"{shown(checkpoint.origin)} at size {checkpoint.size} with root {checkpoint.root.hex()}"

@@ -1,7 +1,7 @@
 """A collection: the masked updates that count in a round, agreed on before unmasking.
 
     candidate    {kind: collection, base, epoch, updates, masked, direction}
-    pledge       one file for each author: all that hides its update, fixed before its norm proof
+    pledge       one file for each author: all that masks its update, fixed before its norm proof
     masked sum   uint32 little endian: the sum of what the authors submitted
 
 An entry's `update` is the SHA-256 of the author's pledge. Its norm proof is bound to it, and its
@@ -125,9 +125,9 @@ def check_pledge(entry: UpdateEntry, content: bytes, members: tuple[NodeId, ...]
     Raises:
         Violation: ``BAD_PLEDGE``.
     """
-    found = sha256(content)
-    if found != entry.update:
-        raise Violation("BAD_PLEDGE", f"the commitment {entry.update.hex()}", found.hex())
+    actual = sha256(content)
+    if actual != entry.update:
+        raise Violation("BAD_PLEDGE", f"the commitment {entry.update.hex()}", actual.hex())
     pledge = decode_pledge(content)
     holders = tuple(holder for holder, _ in pledge.packets)
     others = tuple(each for each in members if each != entry.author)

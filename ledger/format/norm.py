@@ -136,10 +136,10 @@ def check_update_proof(
     """
     from tclearn.crypto.norm_proof import verify
 
-    found = sha256(content)
-    if entry.proof != found:
+    actual = sha256(content)
+    if entry.proof != actual:
         expected = "none" if entry.proof is None else entry.proof.hex()
-        raise Violation("BAD_PROOF_FILE", f"the proof file {expected}", found.hex())
+        raise Violation("BAD_PROOF_FILE", f"the proof file {expected}", actual.hex())
     if not 1 <= len(content) <= PROOF_FILE_SIZE_MAX:  # it would not fit into an evidence file
         expected = f"a proof file of 1 to {PROOF_FILE_SIZE_MAX} bytes"
         raise Violation("BAD_PROOF_FILE", expected, f"{len(content)} bytes")
@@ -163,10 +163,10 @@ def check_committed(rule: NormRule, entry: UpdateEntry, file: ProofFile) -> None
     Raises:
         Violation: ``BAD_PROOF``.
     """
-    found = sha256(file.commitment)
-    if found != entry.update and rule.edition > 1:
+    actual = sha256(file.commitment)
+    if actual != entry.update and rule.edition > 1:
         expected = f"a commitment by {entry.author} to the update {entry.update.hex()}"
-        raise Violation("BAD_PROOF", expected, f"one to {found.hex()}")
+        raise Violation("BAD_PROOF", expected, f"one to {actual.hex()}")
 
 
 def check_direction(entry: UpdateEntry, file: ProofFile, expected: Digest | None) -> None:
@@ -177,10 +177,14 @@ def check_direction(entry: UpdateEntry, file: ProofFile, expected: Digest | None
     Raises:
         Violation: ``BAD_DIRECTION``.
     """
-    found = direction_digest(file.direction)
-    if found != expected:
-        wanted, given = ("none" if each is None else each.hex() for each in (expected, found))
-        raise Violation("BAD_DIRECTION", f"a proof by {entry.author} for direction {wanted}", given)
+    actual = direction_digest(file.direction)
+    if actual != expected:
+        expected_hex, actual_hex = (
+            "none" if each is None else each.hex() for each in (expected, actual)
+        )
+        raise Violation(
+            "BAD_DIRECTION", f"a proof by {entry.author} for direction {expected_hex}", actual_hex
+        )
 
 
 def direction_digest(direction: bytes | None) -> Digest | None:
@@ -223,11 +227,11 @@ def check_total(rule: NormRule, commitments: Sequence[bytes], total: bytes) -> "
     Raises:
         Violation: ``BAD_TOTAL``.
     """
-    return _opened_sum(rule, tuple(commitments), total).copy()
+    return _open_sum(rule, tuple(commitments), total).copy()
 
 
 @lru_cache(1)  # every hospital checks the same total
-def _opened_sum(rule: NormRule, commitments: tuple[bytes, ...], total: bytes) -> "Ints":
+def _open_sum(rule: NormRule, commitments: tuple[bytes, ...], total: bytes) -> "Ints":
     from tclearn.crypto.norm_proof import check_sum, decode_payload
 
     params = params_of(rule)
@@ -268,12 +272,12 @@ def half_spaces(rule: NormRule, direction: bytes | None) -> tuple["HalfSpace", .
 
     if direction is not None and (rule.search is None or len(direction) != rule.length):
         raise ProofError(f"expected no direction of {len(direction)} values")
-    params, found = params_of(rule), []
+    params, constraints = params_of(rule), []
     if rule.adaptive is not None:  # an integer of norm at most 1 that is not negative is 0 or 1
         last = decode_normal(params, bytes(rule.length) + b"\1")
-        found.append(half_space(params, last, 0))
+        constraints.append(half_space(params, last, 0))
     if rule.search is not None:
         normal = decode_normal(params, direction or b"")  # without a direction: 0 >= 0
         offset = rule.search.offset(rule.bound, math.isqrt(int(normal @ normal)))
-        found.append(half_space(params, normal, offset))
-    return tuple(found)
+        constraints.append(half_space(params, normal, offset))
+    return tuple(constraints)

@@ -61,7 +61,7 @@ class Action(StrEnum):
     QUARANTINE = "quarantine"
     """It neither leads nor contributes."""
     RETURN = "return"
-    """It does again, after a quarantine."""
+    """It leads and contributes again, after a quarantine."""
     WITHDRAW = "withdraw"
     """Patients withdraw their consent: it learns from fewer records."""
 
@@ -80,16 +80,16 @@ class EvidenceNotice:
 
 @dataclass(frozen=True, slots=True)
 class MembershipNotice:
-    """Something happened to a member."""
+    """A change to a member: to its status, keys, quorum set or data."""
 
     action: Action
     """The change."""
     node: NodeId
-    """To whom."""
+    """The member that it affects."""
     subject: Digest
     """Its subject: see `subject_of`; for withdrawn data, their digest."""
     reason: str
-    """Why, for people."""
+    """The reason, as free text."""
     member: Annotated[Member, MEMBER] | None = None
     """The new keys of a member that joins or changes its voting key."""
     quorum_sets: Annotated[Mapping[NodeId, QuorumSet], QUORUM_SETS] | None = None
@@ -136,7 +136,7 @@ class RollBackNotice:
     model: Digest
     """Tensor digest of that model."""
     reason: str
-    """Why, for people."""
+    """The reason, as free text."""
     recall: Annotated[RecallEvidence, RECALL_EVIDENCE] | None = None
     """Its author's evidence, if the rollback is a recall."""
 

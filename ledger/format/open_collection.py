@@ -14,7 +14,6 @@ class OpenCollection:
     """A collection that is awaiting its model."""
 
     slot: int
-    """Its slot."""
     value: Digest
     """Core hash of its record."""
     parent: Digest

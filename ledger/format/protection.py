@@ -1,6 +1,6 @@
 """The genesis parameters for keeping updates and files secret.
 
-    epochs     {rounds, masks}      left out where nobody needs keys beside those that sign
+    epochs     {rounds, masks}      omitted if the members need only signing keys
 
 Source: docs/secure-aggregation.md; docs/ledger-format.md.
 """
@@ -13,7 +13,7 @@ from .scalars import Positive
 MEMBERS_MIN = 4
 """The fewest members for masking: among three, two could subtract their updates from the sum."""
 MEMBERS_MAX = 64
-"""Members that have keys of an epoch together."""
+"""The most members of an epoch."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,6 +21,6 @@ class EpochRule:
     """The lifetime of the keys that the members share."""
 
     round_count: Annotated[Positive, "rounds"]
-    """Rounds of learning before others take their place, at the latest."""
+    """The most rounds of training before new keys replace them."""
     masks: bool
-    """Whether updates are masked; else the keys seal files alone."""
+    """Whether updates are masked; otherwise the keys only encrypt files."""

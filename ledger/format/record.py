@@ -53,9 +53,9 @@ def check_payload(payload: bytes, crc: int) -> None:
     Raises:
         Violation: ``BAD_CRC``.
     """
-    found = checksum(payload, len(payload))
-    if found != crc:
-        raise Violation("BAD_CRC", f"checksum {crc:08x}", f"{found:08x}")
+    actual = checksum(payload, len(payload))
+    if actual != crc:
+        raise Violation("BAD_CRC", f"checksum {crc:08x}", f"{actual:08x}")
 
 
 def _checked_length(length: int) -> int:

@@ -39,8 +39,8 @@ class SchemaViolation(Violation):
 def misfit(expected: str, value: Any) -> SchemaViolation:
     """The violation for a value of an unexpected form."""
     sized = isinstance(value, bytes | list | dict)
-    found = f"{type(value).__name__} of {len(value)}" if sized else repr(value)[:80]
-    return SchemaViolation("BAD_SCHEMA", expected, found)
+    actual = f"{type(value).__name__} of {len(value)}" if sized else repr(value)[:80]
+    return SchemaViolation("BAD_SCHEMA", expected, actual)
 
 
 def same(value: Any) -> Any:
@@ -66,7 +66,7 @@ class Codec(Generic[T]):
 
 
 def at(name: str, error: SchemaViolation) -> Violation:
-    """The same, with the name of the place."""
+    """Add a field's name to a violation."""
     return Violation(error.code, f"{error.expected} as {name}", error.found)
 
 
@@ -95,7 +95,7 @@ def text(sizes: range) -> Codec[str]:
 
 
 def octets(sizes: range) -> Codec[bytes]:
-    """So many bytes."""
+    """A byte string with a length within limits."""
     least, most = sizes[0], sizes[-1]
 
     def read(value: Any) -> bytes:
@@ -106,13 +106,13 @@ def octets(sizes: range) -> Codec[bytes]:
     return Codec(read)
 
 
-def one_of(known: Mapping[str, T]) -> Codec[T]:
+def one_of(choices: Mapping[str, T]) -> Codec[T]:
     """One of several texts, each mapped to a text value."""
 
     def read(value: Any) -> T:
-        if type(value) is not str or value not in known:
-            raise misfit(f"one of {', '.join(known)}", value)
-        return known[value]
+        if type(value) is not str or value not in choices:
+            raise misfit(f"one of {', '.join(choices)}", value)
+        return choices[value]
 
     return Codec(read)
 
@@ -121,13 +121,13 @@ def one_of(known: Mapping[str, T]) -> Codec[T]:
 class Implied:
     """A value that follows from a record's format, not from its bytes; it is never decoded."""
 
-    said: Any
+    value: Any
 
 
 def _read_implied(value: Any) -> Any:
     if not isinstance(value, Implied):
         raise misfit("nothing", value)
-    return value.said
+    return value.value
 
 
 def _read_boolean(value: Any) -> bool:

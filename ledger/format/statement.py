@@ -21,14 +21,14 @@ from .seal import VerdictSeal
 
 
 def _check_claim(statement: Statement) -> None:
-    """Half a claim would be signed as none is, so that there were two texts to one signature."""
+    """Refuse half a claim: it is signed like no claim, so one signature would fit two texts."""
     if isinstance(statement, ViewChange) and (
         (statement.prepared_view is None) is not (statement.prepared_value is None)
     ):
         raise Violation("BAD_SCHEMA", "a prepared view and its value together", "one of them")
 
 
-_KINDS: Codec[Statement] = union({kind: made for made, kind in KINDS.items()}, "a statement")
+_KINDS: Codec[Statement] = union({kind: cls for cls, kind in KINDS.items()}, "a statement")
 STATEMENT = checked(_KINDS, _check_claim)
 SIGNED: Codec[Signed[Statement]] = codec(Signed[Annotated[Statement, STATEMENT]])
 

@@ -79,8 +79,8 @@ def parse_vkey(text: str) -> VerifierKey:
         (each for each, number in _TYPES.items() if typed[:1] == bytes([number])), None
     )
     if algorithm is None:
-        known = " or ".join(f"0x{number:02x} ({each})" for each, number in _TYPES.items())
-        raise CheckpointError(f"a verifier key of type {known}", f"0x{typed[:1].hex()}")
+        supported = " or ".join(f"0x{number:02x} ({each})" for each, number in _TYPES.items())
+        raise CheckpointError(f"a verifier key of type {supported}", f"0x{typed[:1].hex()}")
     try:
         key = VerifierKey(name, PublicKey(algorithm, typed[1:]))
     except SignatureError as error:

@@ -61,7 +61,7 @@ class Dispute:
         self._answers: dict[NodeId, AnswerMessage] = {}
         self._vectors: dict[NodeId, DisputeVectors] = {}
         self._seeds: dict[PairName, SeedOpening] = {}
-        self._shown: dict[str, Shown] = {}
+        self._revealed: dict[str, Shown] = {}
         self._functionals: dict[NodeId, Functional] = {}
 
     # Answers and revealed values
@@ -90,8 +90,8 @@ class Dispute:
             raise Violation("BAD_ANSWER", "an answer by an author of the collection", author)
         if tuple(name for name, _ in answer.own) != self._sum.partners(author):
             raise Violation("BAD_ANSWER", f"a claim for each mask of {author}", "others")
-        shown = self._keys is not None and self._keys.node in self._vectors
-        if shown and author not in self._answers:
+        has_revealed = self._keys is not None and self._keys.node in self._vectors
+        if has_revealed and author not in self._answers:
             raise Violation("BAD_ANSWER", f"an answer of {author} in time", "a late one")
         self._answers.setdefault(author, message)
 
@@ -115,7 +115,7 @@ class Dispute:
             Whether it is due, or may still become due.
         """
         self._seeds[pair] = opening
-        return pair in self.due or not self._shown
+        return pair in self.due or not self._revealed
 
     def is_open(self, pair: PairName) -> bool:
         """Whether the seed of two authors is known."""
@@ -144,68 +144,68 @@ class Dispute:
             own: The own seed of each author.
             outside: The seeds of authors with members outside the sum.
         """
-        first = not self._shown
+        first = not self._revealed
         if first:
             functionals = self._all_functionals()
-            self._shown = {
-                str(each): self._shown_by(each, own[each], functionals[each])
+            self._revealed = {
+                str(each): self._collect_revealed(each, own[each], functionals[each])
                 for each in self._sum.authors
             }
-        found = self._blamed(outside)
+        culprits = self._assign_blame(outside)
         if first:
-            self.due = frozenset(found.closed if found.anybody else self._drawn())
-            found = self._blamed(outside)  # some may have arrived before they were due
-        return found
+            self.due = frozenset(culprits.closed if culprits.anybody else self._draw_pairs())
+            culprits = self._assign_blame(outside)  # some may have arrived before they were due
+        return culprits
 
     def evidence(
-        self, found: Blame, own: Mapping[NodeId, bytes], outside: Seeds
+        self, culprits: Blame, own: Mapping[NodeId, bytes], outside: Seeds
     ) -> Iterator[Opening]:
         """Yield the evidence against the culprits; see `judge`."""
         block, files = self._sum.block, self._sum.files
-        for name in found.masks:
+        for name in culprits.masks:
             author = NodeId(name)
-            said, vectors = self._answers[author], self._vectors[author]
+            message, vectors = self._answers[author], self._vectors[author]
             yield FalseOpening(
                 collection=block,
-                epoch=self._sum.epoch.said,
-                answer=said.answer,
-                signature=said.signature,
+                epoch=self._sum.epoch.candidate,
+                answer=message.answer,
+                signature=message.signature,
                 pledge=files.pledges[author],
                 proof=files.proofs[author],
                 payload=vectors.payload,
                 response=vectors.response,
                 own_seed=own[author],
             )
-        for claim in found.claims:
+        for claim in culprits.claims:
             liar, author, partner = map(NodeId, claim)
-            said, pair = self._answers[liar], pair_of(author, partner)
+            message, pair = self._answers[liar], pair_of(author, partner)
             opening = outside[pair] if pair in outside else self._seeds[pair]
             yield FalseClaim(
                 collection=block,
-                epoch=self._sum.epoch.said,
-                answer=said.answer,
-                signature=said.signature,
+                epoch=self._sum.epoch.candidate,
+                answer=message.answer,
+                signature=message.signature,
                 author=author,
                 partner=partner,
                 proof=files.proofs[author],
                 seed=opening.seed,
                 path=b"".join(opening.path),
             )
-        if found.adder:
+        if culprits.adder:
             yield FalseSum(
                 collection=block,
-                epoch=self._sum.epoch.said,
+                epoch=self._sum.epoch.candidate,
                 pledges=tuple((each, files.pledges[each]) for each in self._sum.authors),
                 payloads=tuple((each, self._vectors[each].payload) for each in self._sum.authors),
                 masked=files.masked,
             )
 
-    def _blamed(self, outside: Seeds) -> Blame:
-        known = {pair: each for pair, each in self._seeds.items() if pair in self.due}
-        seeds = {pair: each.seed for pair, each in {**outside, **known}.items()}
-        return blame(self._shown, self._sum.masked, seeds)
+    def _assign_blame(self, outside: Seeds) -> Blame:
+        due_seeds = {pair: each for pair, each in self._seeds.items() if pair in self.due}
+        seeds = {pair: each.seed for pair, each in {**outside, **due_seeds}.items()}
+        return blame(self._revealed, self._sum.masked, seeds)
 
-    def _drawn(self) -> tuple[PairName, ...]:
+    def _draw_pairs(self) -> tuple[PairName, ...]:
         """The pairs that reveal their seeds because no culprit was identified."""
         responses = {str(each): self._vectors[each].response for each in self._sum.authors}
         members, threshold = len(self._sum.members), self._sum.epoch.threshold
@@ -220,9 +220,9 @@ class Dispute:
             }
         return self._functionals
 
-    def _shown_by(self, author: NodeId, own_seed: bytes, function: Functional) -> Shown:
+    def _collect_revealed(self, author: NodeId, own_seed: bytes, function: Functional) -> Shown:
         rule, proof, vectors = self._sum.norm, self._sum.files.proofs[author], self._vectors[author]
         payload = masked_payload(rule, vectors.payload, self._sum.pledge(author).payload)
         response = masked_response(rule, vectors.response, proof)
-        said = self._answers[author].answer
-        return shown_by(rule, payload, response, own_seed, proof, said, function)
+        answer = self._answers[author].answer
+        return shown_by(rule, payload, response, own_seed, proof, answer, function)

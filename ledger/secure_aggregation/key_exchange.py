@@ -1,9 +1,9 @@
 """The key exchange of an epoch: each member publishes a card, and extends it in three steps.
 
-    1  a fresh key, to seal messages to its owner
-    2  sealed to each other member: the root that both will have, drawn by the lower name, and the
+    1  a fresh key, to encrypt messages to its owner
+    2  encrypted to each other member: their shared root, drawn by the lower name, and the
        owner's part of the key for files
-    3  what it holds with whom, as commitments
+    3  commitments to the secrets that it shares with each member
 
 Cards are signed. Their decryption keys derive from a secret that each epoch replaces, so a stolen
 disk reveals no earlier epoch. A leader proposes the members whose commitments all match
@@ -32,10 +32,10 @@ from .keys import EpochKeys
 CARD_LABEL: Final = "tclearn/key-card/v1"
 """Domain label and FIPS 204 context of a card's signature."""
 
-_DRAWN_LABEL: Final = "tclearn/epoch-draw/v1"
-_SEALED_LABEL: Final = "tclearn/epoch-root/v1"
+_DERIVATION_LABEL: Final = "tclearn/epoch-draw/v1"
+_ENCRYPTION_LABEL: Final = "tclearn/epoch-root/v1"
 _FILES_LABEL: Final = "tclearn/epoch-files/v1"
-_NAMED_LABEL: Final = "tclearn/epoch-files-name/v1"
+_KEY_NAME_LABEL: Final = "tclearn/epoch-files-name/v1"
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +61,6 @@ class KeyMessage(WireMessage):
     """A signed card."""
 
     card: KeyCard
-    """The card."""
     signature: bytes
     """Its owner's signature."""
 
@@ -76,16 +75,16 @@ class KeyMessage(WireMessage):
     @property
     def size_bytes(self) -> int:
         """Bytes on the wire: names count as digests."""
-        sealed = sum(DIGEST_SIZE + len(each) for _, each in self.card.sealed)
+        ciphertexts = sum(DIGEST_SIZE + len(each) for _, each in self.card.sealed)
         held = 3 * DIGEST_SIZE * len(self.card.held)
-        return 3 * DIGEST_SIZE + len(self.card.key) + sealed + held + len(self.signature)
+        return 3 * DIGEST_SIZE + len(self.card.key) + ciphertexts + held + len(self.signature)
 
 
 def card_fields(card: KeyCard, chain_id: Digest) -> list[Value]:
     """The fields of a card that its owner signs, under `CARD_LABEL`."""
-    sealed: list[Value] = [[node, each] for node, each in card.sealed]
+    ciphertexts: list[Value] = [[node, each] for node, each in card.sealed]
     held: list[Value] = [list(each) for each in card.held]
-    return [chain_id, card.slot, card.node, card.key, card.part, sealed, held]
+    return [chain_id, card.slot, card.node, card.key, card.part, ciphertexts, held]
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,11 +123,11 @@ class KeyExchange:
         self._slot_count = slot_count
         self._others = tuple(sorted(set(members) - {node}))
         self._secret = secret
-        self._key = kem_key(Suite.HYBRID, self._drawn("key"))
+        self._key = kem_key(Suite.HYBRID, self._derive("key"))
         self._cards: dict[NodeId, KeyCard] = {}
-        self._sealed: dict[NodeId, bytes] = {}
+        self._ciphertexts: dict[NodeId, bytes] = {}
         self._roots: dict[NodeId, bytes] = {}
-        self._parts = {node: self._drawn("part")}
+        self._parts = {node: self._derive("part")}
         self._held: dict[NodeId, tuple[Digest, Digest]] = {}
 
     @property
@@ -148,7 +147,9 @@ class KeyExchange:
         """Its current card."""
         held = tuple((each, *names) for each, names in sorted(self._held.items()))
         part, key = sha256(self._parts[self._node]), self._key.public_key.raw
-        return KeyCard(self._slot, self._node, key, part, tuple(sorted(self._sealed.items())), held)
+        return KeyCard(
+            self._slot, self._node, key, part, tuple(sorted(self._ciphertexts.items())), held
+        )
 
     def take(self, card: KeyCard) -> None:
         """Add another member's card, whose signature was checked.
@@ -158,31 +159,31 @@ class KeyExchange:
             ChannelError: Its key is malformed, or its secrets fail to decrypt.
         """
         author = card.node
-        known = self._cards.get(author)
+        previous = self._cards.get(author)
         if card.slot != self._slot or author not in self._others:
             raise Violation("BAD_EPOCH", f"a card for slot {self._slot} by a member", author)
-        if known is not None and (known.key, known.part) != (card.key, card.part):
+        if previous is not None and (previous.key, previous.part) != (card.key, card.part):
             raise Violation("BAD_EPOCH", f"the key that {author} has shown", "another")
-        if author not in self._sealed:
+        if author not in self._ciphertexts:
             public = KemPublicKey(Suite.HYBRID, card.key)
             body = self._parts[self._node]
             if self._node < author:
-                body += self._drawn("root", author)
-            self._sealed[author] = seal(public, self._info(self._node, author), body)
+                body += self._derive("root", author)
+            self._ciphertexts[author] = seal(public, self._info(self._node, author), body)
         self._cards[author] = card
-        sealed = dict(card.sealed).get(self._node)
-        if sealed is not None and author not in self._roots:
-            self._open(author, sealed, card.part)
+        ciphertext = dict(card.sealed).get(self._node)
+        if ciphertext is not None and author not in self._roots:
+            self._decrypt(author, ciphertext, card.part)
 
-    def _open(self, author: NodeId, sealed: bytes, part: Digest) -> None:
+    def _decrypt(self, author: NodeId, ciphertext: bytes, part: Digest) -> None:
         """Decrypt the secrets that another member has sent to this one."""
-        body = open_sealed(self._key, self._info(author, self._node), sealed)
-        given, root = body[:DIGEST_SIZE], body[DIGEST_SIZE:]
+        body = open_sealed(self._key, self._info(author, self._node), ciphertext)
+        received_part, root = body[:DIGEST_SIZE], body[DIGEST_SIZE:]
         if self._node < author:
-            root += self._drawn("root", author)
-        if len(root) != DIGEST_SIZE or sha256(given) != part:
+            root += self._derive("root", author)
+        if len(root) != DIGEST_SIZE or sha256(received_part) != part:
             raise ChannelError(f"expected a root and the part that {author} has named")
-        self._roots[author], self._parts[author] = root, given
+        self._roots[author], self._parts[author] = root, received_part
         self._held[author] = seed_commitment(root, self._slot_count), part
 
     def agreeing(self) -> Sequence[tuple[NodeId, NodeId]]:
@@ -210,19 +211,19 @@ class KeyExchange:
         cards = {**self._cards, self._node: self.card()}
         held = {node: {each: name for each, name, _ in cards[node].held} for node in members}
         pairs = b"".join(held[one][other] for one, other in combinations(members, 2))
-        files = _name(files_key(self._slot, self._parts, members))
+        files = _name_key(files_key(self._slot, self._parts, members))
         return EpochCandidate(number, self._slot + 1, self._slot_count, members, pairs, files)
 
-    def _drawn(self, *purpose: str) -> bytes:
-        return derived(self._secret, _DRAWN_LABEL, self._slot, *purpose)
+    def _derive(self, *purpose: str) -> bytes:
+        return derived(self._secret, _DERIVATION_LABEL, self._slot, *purpose)
 
     def _info(self, sender: NodeId, receiver: NodeId) -> list[Value]:
-        return [_SEALED_LABEL, self._chain_id, self._slot, sender, receiver]
+        return [_ENCRYPTION_LABEL, self._chain_id, self._slot, sender, receiver]
 
 
 def next_secret(secret: bytes, slot: int) -> bytes:
     """The secret that replaces a hospital's current one after agreement; this is one-way."""
-    return derived(secret, _DRAWN_LABEL, slot, "next")
+    return derived(secret, _DERIVATION_LABEL, slot, "next")
 
 
 def files_key(slot: int, parts: Mapping[NodeId, bytes], members: Iterable[NodeId]) -> Digest:
@@ -241,8 +242,8 @@ def agreed_keys(
         received: The secrets from the other members.
     """
     others = [each for each in epoch.members if each != node]
-    slot, held = epoch.since - 1, set(others) <= received.roots.keys()
-    if slot != received.slot or node not in epoch.members or not held:
+    slot, has_roots = epoch.since - 1, set(others) <= received.roots.keys()
+    if slot != received.slot or node not in epoch.members or not has_roots:
         return None
     pairs = {each: received.roots[each] for each in others}
     files = files_key(slot, received.parts, epoch.members)
@@ -250,11 +251,11 @@ def agreed_keys(
         epoch.commitment(node, each) == seed_commitment(root, epoch.slot_count)
         for each, root in pairs.items()
     )
-    if not same or epoch.files != _name(files):
+    if not same or epoch.files != _name_key(files):
         return None
-    own = derived(secret, _DRAWN_LABEL, slot, "own")
+    own = derived(secret, _DERIVATION_LABEL, slot, "own")
     return EpochKeys(node, epoch.since, epoch.slot_count, own, pairs, files)
 
 
-def _name(key: Digest) -> Digest:
-    return digest(_NAMED_LABEL, [key])
+def _name_key(key: Digest) -> Digest:
+    return digest(_KEY_NAME_LABEL, [key])

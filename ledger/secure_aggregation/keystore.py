@@ -21,7 +21,7 @@ _FORMAT: Final = "tclearn/epoch-keys/v1"
 
 
 @dataclass(frozen=True, slots=True)
-class _Kept:
+class _StoredKeys:
     """The content of the file."""
 
     secret: Secret = field(repr=False)
@@ -34,7 +34,7 @@ class _Kept:
     """The current keys."""
 
 
-_KEPT = codec(_Kept)
+_STORED_KEYS = codec(_StoredKeys)
 
 
 class KeptKeys(Guard):
@@ -58,21 +58,21 @@ class KeptKeys(Guard):
             StoreError: Another guard has locked it, it is damaged, or it cannot be written.
         """
         self._node = node
-        self._kept = _Kept(first)
+        self._stored = _StoredKeys(first)
         super().__init__(path, _FORMAT, durable=durable)
         with self._journal.changing():
             self._journal.replay(self._restore)
-            self._journal.rewrite([_KEPT.write(self._kept)])
+            self._journal.rewrite([_STORED_KEYS.write(self._stored)])
 
     @property
     def secret(self) -> bytes:
         """The secret from which this hospital derives everything for the next epoch."""
-        return self._kept.secret
+        return self._stored.secret
 
     @property
     def keys(self) -> EpochKeys | None:
         """The current keys; None if this hospital has none."""
-        return self._kept.keys
+        return self._stored.keys
 
     def keep(self, received: ReceivedKeys) -> None:
         """Store the secrets that others sent, before this hospital announces that it has them.
@@ -80,14 +80,14 @@ class KeptKeys(Guard):
         Raises:
             StoreError: It cannot be stored.
         """
-        self._write(replace(self._kept, received=received))
+        self._write(replace(self._stored, received=received))
 
     def agreed(self, epoch: EpochCandidate) -> EpochKeys | None:
         """The keys of an epoch, if this hospital has them and they match their commitments."""
-        kept = self._kept
-        if kept.received is None:
+        stored = self._stored
+        if stored.received is None:
             return None
-        return agreed_keys(self._node, epoch, kept.secret, kept.received)
+        return agreed_keys(self._node, epoch, stored.secret, stored.received)
 
     def follow(self, epoch: EpochCandidate) -> None:
         """Adopt the keys of an epoch that is on the chain, and erase all earlier ones.
@@ -95,16 +95,16 @@ class KeptKeys(Guard):
         Raises:
             StoreError: It cannot be written.
         """
-        if self._kept.number >= epoch.number:
+        if self._stored.number >= epoch.number:
             return
-        secret = next_secret(self._kept.secret, epoch.since - 1)
-        self._write(_Kept(secret, epoch.number, keys=self.agreed(epoch)))
+        secret = next_secret(self._stored.secret, epoch.since - 1)
+        self._write(_StoredKeys(secret, epoch.number, keys=self.agreed(epoch)))
 
-    def _write(self, kept: _Kept) -> None:
+    def _write(self, stored: _StoredKeys) -> None:
         self._journal.check_open()
         with self._journal.changing():
-            self._journal.rewrite([_KEPT.write(kept)])
-            self._kept = kept
+            self._journal.rewrite([_STORED_KEYS.write(stored)])
+            self._stored = stored
 
     def _restore(self, value: Any) -> None:
-        self._kept = _KEPT.read(value)
+        self._stored = _STORED_KEYS.read(value)

@@ -71,7 +71,6 @@ class UpdateContext:
     """The position of an update on the chain."""
 
     slot: int
-    """The slot."""
     parent: Digest
     """Core hash of the previous block."""
     base: Digest
@@ -105,7 +104,7 @@ def hide(
     )
     opening = commit(params, values, secrets[0])
     payload = word_bytes(masked(opening.payload, mask.payload))
-    pledge = encode_pledge(_pledge(keys, slot, threshold, sha256(payload)))
+    pledge = encode_pledge(_make_pledge(keys, slot, threshold, sha256(payload)))
     entry = UpdateEntry(author, sha256(pledge), sample_count)
     context = proof_context(rule, entry, slot, place.parent, place.base)
     response = b""
@@ -128,7 +127,7 @@ def hide(
     return MaskedContribution(slot, entry, proof, pledge, payload, response)
 
 
-def _pledge(keys: EpochKeys, slot: int, threshold: int, payload: Digest) -> Pledge:
+def _make_pledge(keys: EpochKeys, slot: int, threshold: int, payload: Digest) -> Pledge:
     """Share all seeds of a slot among the members, and commit to the shares."""
     members = sorted([keys.node, *keys.pairs])
     own_seed, pairs = keys.own_seed(slot), keys.pair_seeds(slot)
@@ -153,8 +152,8 @@ def check_hidden(
     Raises:
         Violation: ``BAD_PLEDGE``, ``BAD_PAYLOAD`` or ``BAD_EPOCH``.
     """
-    found = check_pledge(entry, pledge, epoch_of(state).said.members)
-    masked_payload(rule, payload, found.payload)
+    pledged = check_pledge(entry, pledge, epoch_of(state).candidate.members)
+    masked_payload(rule, payload, pledged.payload)
 
 
 def collected(
@@ -205,10 +204,10 @@ def packet_of(pledge: Pledge, author: NodeId, keys: EpochKeys, slot: int) -> byt
         MaskingError: They are not what the author pledged, or not encrypted to this hospital.
     """
     members = sorted([keys.node, *keys.pairs])
-    sealed, root = dict(pledge.packets).get(keys.node), keys.pairs.get(author)
-    if sealed is None or root is None:
+    packet, root = dict(pledge.packets).get(keys.node), keys.pairs.get(author)
+    if packet is None or root is None:
         raise MaskingError(f"packet of {author}: expected one for {keys.node}")
-    body = open_packet(root, slot, author, sealed)
+    body = open_packet(root, slot, author, packet)
     check_packet(body, pledge.shares, len(members), members.index(keys.node))
     return body
 

@@ -65,8 +65,8 @@ class SeedMessage(WireMessage):
     def size_bytes(self) -> int:
         """Bytes on the wire: names and numbers count as digests."""
         pairs = sum(2 + len(each.path) for _, each in self.pairs)
-        shown = self.vectors
-        vectors = 0 if shown is None else len(shown.payload) + len(shown.response)
+        revealed = self.vectors
+        vectors = 0 if revealed is None else len(revealed.payload) + len(revealed.response)
         return 64 + len(self.own_seed) + 32 * pairs + 72 * len(self.shares) + vectors
 
     def checks(self, height: int) -> Checks:

@@ -73,12 +73,14 @@ class CollectionOpening:
 
     def shares(self) -> SeedMessage | None:
         """Its shares of the missing seeds of unresponsive authors; None if there are none."""
-        found: list[tuple[NodeId, int, bytes]] = []
+        revealed: list[tuple[NodeId, int, bytes]] = []
         keys, slot = self._keys, self.summed.slot
         if keys is None:
             return None
         for author in self.summed.authors:
-            closed = [each for each in self._needed(author) if not self._is_open(author, each)]
+            closed = [
+                each for each in self._due_seed_numbers(author) if not self._is_open(author, each)
+            ]
             if not closed or author == keys.node:
                 continue
             try:
@@ -86,9 +88,9 @@ class CollectionOpening:
             except MaskingError:
                 continue  # the hospitals that voted for the collection have their shares
             shares = shares_in(body)
-            found += [(author, number, shares[number]) for number in closed]
-        message = SeedMessage(slot + 1, keys.node, shares=tuple(found))
-        return message if found else None
+            revealed += [(author, number, shares[number]) for number in closed]
+        message = SeedMessage(slot + 1, keys.node, shares=tuple(revealed))
+        return message if revealed else None
 
     # Values that others reveal
 
@@ -98,7 +100,7 @@ class CollectionOpening:
         return frozenset(
             author
             for author in self.summed.authors
-            if not all(self._is_open(author, number) for number in self._needed(author))
+            if not all(self._is_open(author, number) for number in self._due_seed_numbers(author))
         )
 
     def take(self, message: SeedMessage) -> None:
@@ -121,10 +123,10 @@ class CollectionOpening:
             self._own[author] = message.own_seed
         if message.vectors is not None:
             self.dispute.see(author, message.vectors)
-        self._open()
+        self._unmask()
 
     def _take_pair(self, author: NodeId, partner: NodeId, opening: SeedOpening) -> None:
-        place = (self.summed.epoch.said, (author, partner), self.summed.slot)
+        place = (self.summed.epoch.candidate, (author, partner), self.summed.slot)
         check_pair_seed(*place, opening.seed, b"".join(opening.path))
         if not {author, partner} <= set(self.summed.authors):
             self._pairs[pair_of(author, partner)] = opening
@@ -133,7 +135,7 @@ class CollectionOpening:
 
     def _take_share(self, holder: NodeId, author: NodeId, number: int, share: bytes) -> None:
         """Keep a share that was dealt; with enough of them the secret is known."""
-        if author not in self.summed.authors or number not in self._needed(author):
+        if author not in self.summed.authors or number not in self._due_seed_numbers(author):
             raise MaskingError(f"share of {author} by {holder}: expected one of a seed that is due")
         members, pledge = self.summed.members, self.summed.pledge(author)
         check_share(members, author, pledge, holder, number, share)
@@ -145,20 +147,22 @@ class CollectionOpening:
     def _rebuild(self, author: NodeId, number: int, shares: Mapping[NodeId, bytes]) -> None:
         """Rebuild a seed of an unresponsive author; a mismatch with its pledge is its fault."""
         summed = self.summed
-        place = (summed.epoch.said, author, summed.slot)
+        place = (summed.epoch.candidate, author, summed.slot)
         try:
-            found = dealt_seed(*place, summed.pledge(author), number, shares)
+            opening = dealt_seed(*place, summed.pledge(author), number, shares)
         except MaskingError:
             dealt, pledge = tuple(sorted(shares.items())), summed.files.pledges[author]
-            evidence = FalseShares(summed.block, summed.epoch.said, author, pledge, number, dealt)
+            evidence = FalseShares(
+                summed.block, summed.epoch.candidate, author, pledge, number, dealt
+            )
             self._false_shares.setdefault(author, evidence)
             return
         if number == OWN:
-            self._own.setdefault(author, found.seed)
+            self._own.setdefault(author, opening.seed)
         else:
-            self._take_pair(author, summed.partners(author)[number - 1], found)
+            self._take_pair(author, summed.partners(author)[number - 1], opening)
 
-    def _needed(self, author: NodeId) -> tuple[int, ...]:
+    def _due_seed_numbers(self, author: NodeId) -> tuple[int, ...]:
         """The numbers of the secrets of an author that may be revealed.
 
         A seed shared with another author is included only if a dispute requires it.
@@ -177,7 +181,7 @@ class CollectionOpening:
         pair = pair_of(author, self.summed.partners(author)[number - 1])
         return pair in self._pairs or self.dispute.is_open(pair)
 
-    def _open(self) -> None:
+    def _unmask(self) -> None:
         """Subtract the masks once all are known."""
         done = self.total is not None or self.failed
         if done or len(self._own) < len(self.summed.authors) or self.closed:
@@ -204,8 +208,8 @@ class CollectionOpening:
             return None
         return self.dispute.judge(self._own, self._pairs)
 
-    def evidence(self, found: Blame | None) -> Iterator[Opening]:
+    def evidence(self, culprits: Blame | None) -> Iterator[Opening]:
         """Yield evidence against members that corrupted the sum or dealt false shares."""
         yield from self._false_shares.values()
-        if found is not None:
-            yield from self.dispute.evidence(found, self._own, self._pairs)
+        if culprits is not None:
+            yield from self.dispute.evidence(culprits, self._own, self._pairs)

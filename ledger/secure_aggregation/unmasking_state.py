@@ -32,7 +32,7 @@ class CollectedSum:
     @property
     def members(self) -> tuple[NodeId, ...]:
         """The members that have these keys, sorted."""
-        return self.epoch.said.members
+        return self.epoch.candidate.members
 
     @property
     def slot(self) -> int:

@@ -30,7 +30,7 @@ KEY_FILE = "files.key"
 """The keys of an encrypted store, next to its directory: 32 bytes each."""
 KEY_COUNT_MAX = 100_000
 """Keys of a store."""
-_SEALED_FILE = "sealed"
+_ENCRYPTED_MARKER = "sealed"
 
 
 class BlobStore:
@@ -45,25 +45,25 @@ class BlobStore:
         """
         self._directory = directory
         self._root = directory / "sha256"
-        self.sealed = (directory / _SEALED_FILE).exists()
-        """Whether one reads it with a key only."""
-        self._keys = _keys_beside(directory) if self.sealed and with_key else ()
+        self.encrypted = (directory / _ENCRYPTED_MARKER).exists()
+        """Whether reading it needs a key."""
+        self._keys = _read_keys(directory) if self.encrypted and with_key else ()
         self._key = self._keys[-1] if self._keys else None
 
     @property
     def locked(self) -> bool:
         """Whether it is encrypted, and its keys are missing."""
-        return self.sealed and self._key is None
+        return self.encrypted and self._key is None
 
-    def seal(self, key: bytes) -> None:
+    def use_key(self, key: bytes) -> None:
         """Encrypt new files with this key, if the store is encrypted.
 
         Raises:
             StoreError: The key cannot be written next to the store.
         """
-        if key != self._key and not self.locked and self.sealed:
+        if key != self._key and not self.locked and self.encrypted:
             add_key(self._directory, key)
-            self._keys, self._key = _keys_beside(self._directory), key
+            self._keys, self._key = _read_keys(self._directory), key
 
     def path(self, name: Digest) -> Path:
         """The path of the blob with this digest, whether or not it exists."""
@@ -103,24 +103,24 @@ class BlobStore:
         if self.locked:
             raise BlobError(f"the blob {path} is encrypted, and {KEY_FILE} is missing")
         if self._key is not None:
-            content = self._open(name, content)
+            content = self._decrypt(name, content)
         if sha256(content) != name:
             raise BlobError(
                 f"expected content of digest {name.hex()}, found {sha256(content).hex()}"
             )
         return content
 
-    def _open(self, name: Digest, sealed: bytes) -> bytes:
+    def _decrypt(self, name: Digest, ciphertext: bytes) -> bytes:
         """Decrypt a file with the matching key; other writers may have added newer keys."""
-        known = self._keys
-        for key in reversed(known):
+        tried = self._keys
+        for key in reversed(tried):
             with suppress(SealedFileError):
-                return open_file(key, name, sealed)
-        self._keys = _keys_beside(self._directory)
-        if len(self._keys) > len(known):
-            return self._open(name, sealed)
+                return open_file(key, name, ciphertext)
+        self._keys = _read_keys(self._directory)
+        if len(self._keys) > len(tried):
+            return self._decrypt(name, ciphertext)
         raise BlobError(
-            f"expected a key that decrypts the blob {self.path(name)}, found {len(known)} others"
+            f"expected a key that decrypts the blob {self.path(name)}, found {len(tried)} others"
         )
 
     def forget(self, name: Digest) -> None:
@@ -139,19 +139,19 @@ class BlobStore:
             BlobError: It cannot be read, is too large, or fails to decrypt.
         """
         name = named_digest(path)
-        return file_digest(path) if not self.sealed or name is None else sha256(self.get(name))
+        return file_digest(path) if not self.encrypted or name is None else sha256(self.get(name))
 
     def files(self) -> Iterator[Path]:
         """Yield every file of the store, sorted."""
-        return (path for path in self._found() if named_digest(path) is not None)
+        return (path for path in self._list_paths() if named_digest(path) is not None)
 
     def strays(self) -> Iterator[Path]:
         """Yield the foreign files in the store, sorted."""
-        for path in self._found():
+        for path in self._list_paths():
             if named_digest(path.with_name(without_leftover(path.name))) is None:
                 yield path
 
-    def _found(self) -> Iterator[Path]:
+    def _list_paths(self) -> Iterator[Path]:
         if self._root.is_dir():
             yield from sorted(path for path in self._root.rglob("*") if not path.is_dir())
 
@@ -165,7 +165,7 @@ def seal_store(directory: Path, key: bytes) -> None:
     add_key(directory, key)
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        replace_file(directory / _SEALED_FILE, b"")
+        replace_file(directory / _ENCRYPTED_MARKER, b"")
     except OSError as error:
         raise StoreError(f"cannot encrypt {directory}: {error.strerror}") from None
 
@@ -176,25 +176,25 @@ def add_key(directory: Path, key: bytes) -> None:
     Raises:
         StoreError: It cannot be written.
     """
-    known = _keys_beside(directory)
-    if key in known:
+    keys = _read_keys(directory)
+    if key in keys:
         return
     path = directory.parent / KEY_FILE
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        replace_file(path, b"".join([*known, key]), mode=0o600)
+        replace_file(path, b"".join([*keys, key]), mode=0o600)
     except OSError as error:
         raise StoreError(f"cannot write {path}: {error.strerror}") from None
 
 
-def _keys_beside(directory: Path) -> tuple[bytes, ...]:
+def _read_keys(directory: Path) -> tuple[bytes, ...]:
     """The keys of a store, from the first; none if the file is missing or damaged."""
     try:
-        keys = read_regular(directory.parent / KEY_FILE, KEY_SIZE * KEY_COUNT_MAX)
+        content = read_regular(directory.parent / KEY_FILE, KEY_SIZE * KEY_COUNT_MAX)
     except OSError:
         return ()
-    found = [keys[start : start + KEY_SIZE] for start in range(0, len(keys), KEY_SIZE)]
-    return tuple(found) if found and len(found[-1]) == KEY_SIZE else ()
+    keys = [content[start : start + KEY_SIZE] for start in range(0, len(content), KEY_SIZE)]
+    return tuple(keys) if keys and len(keys[-1]) == KEY_SIZE else ()
 
 
 def named_digest(path: Path) -> Digest | None:

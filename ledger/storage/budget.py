@@ -61,11 +61,11 @@ class BudgetBook(Guard):
 
     def spent(self) -> Counter[int]:
         """By patient, the number of updates that were trained on any of the patient's rows."""
-        found: Counter[int] = Counter()
+        counts: Counter[int] = Counter()
         for bitmaps, count in self._uses.items():
-            patients = {each for _, bitmap in bitmaps for each in _numbers(bitmap)}
-            found.update(dict.fromkeys(patients, count))
-        return found
+            patients = {each for _, bitmap in bitmaps for each in _decode_bitmap(bitmap)}
+            counts.update(dict.fromkeys(patients, count))
+        return counts
 
     def book(self, slot: int, update: Digest, patients: Patients, updates_max: int) -> bool:
         """Book an update, unless a patient would exceed the budget; whether it may be sent.
@@ -81,7 +81,7 @@ class BudgetBook(Guard):
         spent = self.spent()
         if any(spent[each] >= updates_max for block in patients.values() for each in block):
             return False
-        bitmaps = tuple((block, _bitmap(patients[block])) for block in sorted(patients))
+        bitmaps = tuple((block, _encode_bitmap(patients[block])) for block in sorted(patients))
         record = _BOOKING.write(_Booking(slot, update, None if bitmaps == self._last else bitmaps))
         with self._journal.changing():
             self._restore(record)
@@ -95,12 +95,12 @@ class BudgetBook(Guard):
         self._uses[self._last] += 1
 
 
-def _bitmap(numbers: Set[int]) -> bytes:
-    found = bytearray(max(numbers, default=-1) // 8 + 1)
+def _encode_bitmap(numbers: Set[int]) -> bytes:
+    bits = bytearray(max(numbers, default=-1) // 8 + 1)
     for number in numbers:
-        found[number // 8] |= 1 << number % 8
-    return bytes(found)
+        bits[number // 8] |= 1 << number % 8
+    return bytes(bits)
 
 
-def _numbers(bitmap: bytes) -> list[int]:
+def _decode_bitmap(bitmap: bytes) -> list[int]:
     return [8 * at + bit for at, byte in enumerate(bitmap) for bit in range(8) if byte >> bit & 1]

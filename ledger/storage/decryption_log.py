@@ -78,16 +78,16 @@ class SumState(Guard):
             StoreError: It could not be written to disk; nothing may be released then.
         """
         self._journal.check_open()
-        made, last = _Opened(slot, name), self._opened
-        if last == made:
+        entry, last = _Opened(slot, name), self._opened
+        if last == entry:
             return
         if last is not None and slot <= last.slot:
             raise ConflictError(
                 f"expected the sum that was opened in slot {last.slot}, found another"
             )
         with self._journal.changing():
-            self._journal.append(_OPENED.write(made))
-            self._opened = made
+            self._journal.append(_OPENED.write(entry))
+            self._opened = entry
             self._journal.shrink(2, self._records)
 
     @property
@@ -103,10 +103,10 @@ class SumState(Guard):
             Violation: ``BAD_SCHEMA`` when it is too long.
         """
         self._journal.check_open()
-        made = _ASKED.read(_ASKED.write(_Asked(slot, request)))
+        entry = _ASKED.read(_ASKED.write(_Asked(slot, request)))
         with self._journal.changing():
-            self._journal.append(_ASKED.write(made))
-            self._asked = made
+            self._journal.append(_ASKED.write(entry))
+            self._asked = entry
             self._journal.shrink(2, self._records)
 
     def _records(self) -> Iterator[Value]:
@@ -120,7 +120,7 @@ class SumState(Guard):
         if type(value) is dict and "request" in value:
             self._asked = _ASKED.read(value)
             return
-        made, last = _OPENED.read(value), self._opened
-        if last is not None and made.slot <= last.slot:
-            raise Violation("SIGNED_TWICE", f"one sum in slot {made.slot}", "two")
-        self._opened = made
+        entry, last = _OPENED.read(value), self._opened
+        if last is not None and entry.slot <= last.slot:
+            raise Violation("SIGNED_TWICE", f"one sum in slot {entry.slot}", "two")
+        self._opened = entry

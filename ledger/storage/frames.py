@@ -22,7 +22,6 @@ class StoredRecord:
     """One record as it is stored in a file."""
 
     file: Path
-    """The file."""
     offset: int
     """The offset of the record in it, in bytes."""
     payload: bytes
@@ -34,7 +33,6 @@ class TornTail:
     """The incomplete last write that a crash left at the end of a file."""
 
     file: Path
-    """The file."""
     offset: int
     """The offset of the unfinished record."""
     size_bytes: int

@@ -58,9 +58,9 @@ class RecentBlobs:
         content = self._recent.contents.get(name)
         return self._store.get(name) if content is None else content
 
-    def seal(self, key: bytes) -> None:
+    def use_key(self, key: bytes) -> None:
         """Encrypt new files with this key, if the store is encrypted."""
-        self._store.seal(key)
+        self._store.use_key(key)
 
     def forget(self, name: Digest) -> None:
         """Remove a content that no record names."""

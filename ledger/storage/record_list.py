@@ -47,14 +47,14 @@ def write_private(file: Path, content: bytes, *, durable: bool = False) -> None:
 
 def encode_record_list(listed: RecordList) -> bytes:
     """The content of the file."""
-    said = {
+    document = {
         "format": _FORMAT,
         "round": listed.round_number,
         "withdrawn": listed.withdrawn,
         "records": [[record.hex(), patient] for record, patient in listed.records],
         "salts": listed.salts.hex(),
     }
-    return json.dumps(said).encode()
+    return json.dumps(document).encode()
 
 
 def read_record_list(file: Path) -> RecordList:
@@ -64,18 +64,20 @@ def read_record_list(file: Path) -> RecordList:
         StoreError: It is unreadable or damaged. The message quotes none of it.
     """
     try:
-        said = json.loads(read_regular(file, SIZE_MAX))
+        document = json.loads(read_regular(file, SIZE_MAX))
         records = tuple(
             (Digest(bytes.fromhex(record)), patient.encode().decode())
-            for record, patient in said["records"]
+            for record, patient in document["records"]
         )
-        found = RecordList(said["round"], records, bytes.fromhex(said["salts"]), said["withdrawn"])
+        listed = RecordList(
+            document["round"], records, bytes.fromhex(document["salts"]), document["withdrawn"]
+        )
         sound = (
-            said["format"] == _FORMAT
-            and all(type(each) is int for each in (found.round_number, *found.withdrawn.values()))
+            document["format"] == _FORMAT
+            and all(type(each) is int for each in (listed.round_number, *listed.withdrawn.values()))
             # Otherwise bytes could move between salt, digest and id without changing a leaf.
             and all(len(record) == DIGEST_SIZE for record, _ in records)
-            and len(found.salts) == SALT_SIZE * len(records)
+            and len(listed.salts) == SALT_SIZE * len(records)
         )
     except OSError as error:
         raise StoreError(f"cannot read {file.name}: {error.strerror}") from None
@@ -83,4 +85,4 @@ def read_record_list(file: Path) -> RecordList:
         sound = False
     if not sound:
         raise StoreError(f"{file.name} is damaged")
-    return found
+    return listed

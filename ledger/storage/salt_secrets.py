@@ -38,14 +38,14 @@ class SaltSecrets:
 
 def encode_salt_secrets(secrets: SaltSecrets) -> bytes:
     """The content of the file."""
-    said = {
+    document = {
         "format": _FORMAT,
         "own_blocks": secrets.own_blocks.hex(),
         "global_blocks": secrets.global_blocks.hex(),
         "current": secrets.current.hex(),
         "roots": {number: root.hex() for number, root in secrets.roots.items()},
     }
-    return json.dumps(said).encode()
+    return json.dumps(document).encode()
 
 
 def read_salt_secrets(file: Path) -> SaltSecrets:
@@ -55,21 +55,21 @@ def read_salt_secrets(file: Path) -> SaltSecrets:
         StoreError: It is unreadable or damaged. The message quotes none of it.
     """
     try:
-        said = json.loads(read_regular(file, SIZE_MAX))
-        found = SaltSecrets(
-            own_blocks=_digest(said["own_blocks"]),
-            global_blocks=_digest(said["global_blocks"]),
-            current=_digest(said["current"]),
-            roots={int(number): _digest(root) for number, root in said["roots"].items()},
+        document = json.loads(read_regular(file, SIZE_MAX))
+        secrets = SaltSecrets(
+            own_blocks=_digest(document["own_blocks"]),
+            global_blocks=_digest(document["global_blocks"]),
+            current=_digest(document["current"]),
+            roots={int(number): _digest(root) for number, root in document["roots"].items()},
         )
-        sound = said["format"] == _FORMAT
+        sound = document["format"] == _FORMAT
     except OSError as error:
         raise StoreError(f"cannot read {file}: {error.strerror}") from None
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
         sound = False
     if not sound:
         raise StoreError(f"{file} is damaged")
-    return found
+    return secrets
 
 
 def _digest(text: str) -> Digest:

@@ -63,7 +63,7 @@ class _Signature:
 
 
 @dataclass(frozen=True, slots=True)
-class _Said:
+class _SignedStatement:
     """A statement with its signature."""
 
     statement: Annotated[Statement, STATEMENT]
@@ -82,7 +82,7 @@ class _Proposed:
 
 
 @dataclass(frozen=True, slots=True)
-class _Seen:
+class _CosignedHead:
     """The checkpoint of a log that was cosigned last."""
 
     origin: str
@@ -90,7 +90,12 @@ class _Seen:
     root: Digest
 
 
-_FLOOR, _SIGNATURE, _SAID, _SEEN = codec(_Floor), codec(_Signature), codec(_Said), codec(_Seen)
+_FLOOR, _SIGNATURE, _SIGNED_STATEMENT, _COSIGNED_HEAD = (
+    codec(_Floor),
+    codec(_Signature),
+    codec(_SignedStatement),
+    codec(_CosignedHead),
+)
 _PROPOSED = codec(_Proposed)
 
 
@@ -144,7 +149,7 @@ class SignState(Guard):
             StoreError: Another guard has locked it, it is damaged, or it cannot be written.
         """
         self._signed: dict[tuple[int, str], _Signature] = {}
-        self._said: dict[int, dict[Digest, _Said]] = {}
+        self._statements: dict[int, dict[Digest, _SignedStatement]] = {}
         self._proposed: dict[_Proposed, bool] = {}  # and whether the disk has it
         self._floor = 0
         super().__init__(path, _SIGN_FORMAT, durable=durable)
@@ -176,20 +181,22 @@ class SignState(Guard):
         key = (INTEGER.read_as("slot", slot), TEXT.read_as("kind", kind))
         name = digest(_PREIMAGE_LABEL, preimage)
         self._check_floor(slot, kind)
-        known = self._signed.get(key)
-        if known is not None:
-            if known.preimage != name:
+        previous = self._signed.get(key)
+        if previous is not None:
+            if previous.preimage != name:
                 raise ConflictError(
                     f"expected the {kind} that was signed in slot {slot} "
-                    f"({known.preimage.hex()}), found another ({name.hex()})"
+                    f"({previous.preimage.hex()}), found another ({name.hex()})"
                 )
-            return known.signature
+            return previous.signature
         self._check_room()
-        made = _Signature(slot, kind, name, SIGNATURE.read_as(f"the signature of a {kind}", sign()))
+        entry = _Signature(
+            slot, kind, name, SIGNATURE.read_as(f"the signature of a {kind}", sign())
+        )
         with self._journal.changing():
-            self._journal.append(_SIGNATURE.write(made))
-            self._signed[key] = made
-        return made.signature
+            self._journal.append(_SIGNATURE.write(entry))
+            self._signed[key] = entry
+        return entry.signature
 
     def release_statement(
         self, statement: Statement, preimage: bytes, sign: Callable[[], bytes]
@@ -211,25 +218,27 @@ class SignState(Guard):
         slot, kind = statement.slot, kind_of(statement)
         name = digest(_PREIMAGE_LABEL, preimage)
         self._check_floor(slot, kind)
-        said = self._said.setdefault(slot, {})
-        known = said.get(name)
-        if known is not None:
-            return known.signature
-        for each in said.values():
-            why = _against(each.statement, statement)
+        statements = self._statements.setdefault(slot, {})
+        previous = statements.get(name)
+        if previous is not None:
+            return previous.signature
+        for each in statements.values():
+            why = _find_conflict(each.statement, statement)
             if why is not None:
                 raise ConflictError(
                     f"expected no {kind} in slot {slot} against what was signed there, found one: "
                     f"{why}"
                 )
         self._check_room()
-        made = _Said(statement, name, SIGNATURE.read_as(f"the signature of a {kind}", sign()))
+        entry = _SignedStatement(
+            statement, name, SIGNATURE.read_as(f"the signature of a {kind}", sign())
+        )
         with self._journal.changing():
             missing = [each for each, written in self._proposed.items() if not written]
-            self._journal.append(*map(_PROPOSED.write, missing), _SAID.write(made))
+            self._journal.append(*map(_PROPOSED.write, missing), _SIGNED_STATEMENT.write(entry))
             self._proposed.update(dict.fromkeys(missing, True))
-            said[name] = made
-        return made.signature
+            statements[name] = entry
+        return entry.signature
 
     def keep_proposal(self, slot: int, proposal: bytes) -> None:
         """Write the proposal of a slot to disk before the next statement.
@@ -249,7 +258,9 @@ class SignState(Guard):
 
     def said(self, slot: int) -> Sequence[tuple[Statement, bytes]]:
         """This node's statements in a slot, in order, with their signatures."""
-        return [(each.statement, each.signature) for each in self._said.get(slot, {}).values()]
+        return [
+            (each.statement, each.signature) for each in self._statements.get(slot, {}).values()
+        ]
 
     def _check_floor(self, slot: int, kind: str) -> None:
         if slot < self._floor:
@@ -262,7 +273,7 @@ class SignState(Guard):
         _check_room(self._count())
 
     def _count(self) -> int:
-        return len(self._signed) + len(self._proposed) + sum(map(len, self._said.values()))
+        return len(self._signed) + len(self._proposed) + sum(map(len, self._statements.values()))
 
     def forget_before(self, slot: int) -> None:
         """Never sign again in slots below this one, and drop their signatures.
@@ -291,15 +302,17 @@ class SignState(Guard):
     def _raise_floor(self, slot: int) -> None:
         self._floor = slot
         self._signed = {key: each for key, each in self._signed.items() if key[0] >= slot}
-        self._said = {when: said for when, said in self._said.items() if when >= slot}
+        self._statements = {
+            when: statements for when, statements in self._statements.items() if when >= slot
+        }
         self._proposed = {each: on for each, on in self._proposed.items() if each.slot >= slot}
 
     def _records(self) -> Iterator[Value]:
         yield _FLOOR.write(_Floor(self._floor))
         yield from map(_SIGNATURE.write, self._signed.values())
         yield from map(_PROPOSED.write, self._proposed)
-        for said in self._said.values():
-            yield from map(_SAID.write, said.values())
+        for statements in self._statements.values():
+            yield from map(_SIGNED_STATEMENT.write, statements.values())
 
     def _restore(self, value: Any) -> None:
         """Take in a stored record, which is one that this class would have written."""
@@ -309,7 +322,7 @@ class SignState(Guard):
             self._check_order(floor)
             self._raise_floor(floor)
         elif "statement" in keys:
-            self._restore_statement(_SAID.read(value))
+            self._restore_statement(_SIGNED_STATEMENT.read(value))
         elif "proposal" in keys:
             proposed = _PROPOSED.read(value)
             self._check_order(proposed.slot)
@@ -324,15 +337,15 @@ class SignState(Guard):
     def _check_order(self, slot: int) -> None:
         integer(range(self._floor, INTEGER_MAX + 1)).read_as("slot", slot)
 
-    def _restore_statement(self, said: _Said) -> None:
-        statement = said.statement
+    def _restore_statement(self, entry: _SignedStatement) -> None:
+        statement = entry.statement
         self._check_order(statement.slot)
-        slot = self._said.setdefault(statement.slot, {})
+        slot = self._statements.setdefault(statement.slot, {})
         for each in slot.values():
-            why = _against(each.statement, statement)
+            why = _find_conflict(each.statement, statement)
             if why is not None:
                 raise Violation("SIGNED_TWICE", f"no contradicting {kind_of(statement)}", why)
-        slot[said.preimage] = said
+        slot[entry.preimage] = entry
 
 
 class WitnessState(Guard):
@@ -347,7 +360,7 @@ class WitnessState(Guard):
         Raises:
             StoreError: Another guard has locked it, it is damaged, or it cannot be written.
         """
-        self._seen: dict[str, _Seen] = {}
+        self._heads: dict[str, _CosignedHead] = {}
         super().__init__(path, _WITNESS_FORMAT, durable=durable)
         with self._journal.changing():
             self._journal.replay(self._restore)
@@ -355,8 +368,8 @@ class WitnessState(Guard):
 
     def latest(self, origin: str) -> tuple[int, Digest] | None:
         """The size and root last cosigned for a log: the start of a consistency proof."""
-        seen = self._seen.get(origin)
-        return None if seen is None else (seen.size, seen.root)
+        head = self._heads.get(origin)
+        return None if head is None else (head.size, head.root)
 
     def advance(self, origin: str, size: int, root: Digest) -> None:
         """Note a checkpoint before its cosignature is released.
@@ -371,32 +384,32 @@ class WitnessState(Guard):
         """
         self._journal.check_open()
         record: Value = {"origin": origin, "size": size, "root": root}
-        seen = _SEEN.read(record)
-        known = self._seen.get(origin)
-        if known == seen:
+        head = _COSIGNED_HEAD.read(record)
+        previous = self._heads.get(origin)
+        if previous == head:
             return
-        if known is None:
-            _check_room(len(self._seen))
-        elif size <= known.size:
+        if previous is None:
+            _check_room(len(self._heads))
+        elif size <= previous.size:
             raise ConflictError(
-                f"expected more than {known.size} entries of {origin}, or root {known.root.hex()}; "
-                f"found {size} entries and root {root.hex()}"
+                f"expected more than {previous.size} entries of {origin}, "
+                f"or root {previous.root.hex()}; found {size} entries and root {root.hex()}"
             )
         with self._journal.changing():
             self._journal.append(record)
-            self._seen[origin] = seen
-            self._journal.shrink(len(self._seen), self._records)
+            self._heads[origin] = head
+            self._journal.shrink(len(self._heads), self._records)
 
     def _records(self) -> Iterator[Value]:
-        yield from map(_SEEN.write, self._seen.values())
+        yield from map(_COSIGNED_HEAD.write, self._heads.values())
 
     def _restore(self, value: Any) -> None:
-        seen = _SEEN.read(value)
-        known = self._seen.get(seen.origin)
-        if known is not None and seen.size <= known.size:
-            expected = f"more than {known.size} entries of {seen.origin}"
-            raise Violation("SIGNED_TWICE", expected, str(seen.size))
-        self._seen[seen.origin] = seen
+        head = _COSIGNED_HEAD.read(value)
+        previous = self._heads.get(head.origin)
+        if previous is not None and head.size <= previous.size:
+            expected = f"more than {previous.size} entries of {head.origin}"
+            raise Violation("SIGNED_TWICE", expected, str(head.size))
+        self._heads[head.origin] = head
 
 
 def cosigned_heads(path: Path) -> Mapping[str, int]:
@@ -411,14 +424,14 @@ def cosigned_heads(path: Path) -> Mapping[str, int]:
     sizes: dict[str, int] = {}
     for record in islice(read_frames(path), 1, None):
         if isinstance(record, StoredRecord):
-            seen = _SEEN.read(decoded(record.payload))
-            sizes[seen.origin] = seen.size
+            head = _COSIGNED_HEAD.read(decoded(record.payload))
+            sizes[head.origin] = head.size
     return sizes
 
 
-def _against(said: Statement, statement: Statement) -> str | None:
+def _find_conflict(earlier: Statement, statement: Statement) -> str | None:
     """The reason why a statement cannot follow the signed ones: it contradicts or repeats one."""
-    return "the same one twice" if said == statement else contradiction(said, statement)
+    return "the same one twice" if earlier == statement else contradiction(earlier, statement)
 
 
 def _check_room(count: int) -> None:

@@ -28,7 +28,7 @@ class Blobs(Protocol):
         """The content of a digest; raises `BlobError` if it is missing."""
         ...
 
-    def seal(self, key: bytes) -> None:
+    def use_key(self, key: bytes) -> None:
         """Encrypt new files with this key, if files are encrypted at all."""
         ...
 
@@ -215,7 +215,7 @@ class MemoryBlobs:
             raise BlobError(f"cannot find the blob {name.hex()}")
         return self._contents[name]
 
-    def seal(self, key: bytes) -> None:
+    def use_key(self, key: bytes) -> None:
         """Do nothing: memory is private."""
 
     def forget(self, name: Digest) -> None:

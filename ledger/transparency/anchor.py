@@ -79,8 +79,8 @@ def check_note(anchored: AnchoredReplica) -> None:
     """
     stated = Checkpoint(anchored.note.checkpoint.origin, anchored.size, anchored.root)
     if stated != anchored.note.checkpoint:
-        found = _described(anchored.note.checkpoint)
-        raise Violation("ANCHOR_MALFORMED", _described(stated), found)
+        actual = _describe(anchored.note.checkpoint)
+        raise Violation("ANCHOR_MALFORMED", _describe(stated), actual)
 
 
 def format_anchor(anchor: Anchor) -> bytes:
@@ -118,43 +118,43 @@ def parse_anchor(data: bytes) -> Anchor:
         AnchorError: It is malformed, exceeds a limit, or has a note for another log.
     """
     _check_size(data)
-    return _read_anchor(_load(data), _note)
+    return _read_anchor(_load(data), _read_note)
 
 
 def _read_anchor(value: Any, read_note: _ReadNote) -> Anchor:
-    top = _map(value, "the anchor", _ANCHOR_KEYS)
+    top = _read_map(value, "the anchor", _ANCHOR_KEYS)
     if top["format"] != _FORMAT:
-        raise _wrong(f"the format {_FORMAT}", top["format"])
-    chain_id = _digest(top["chain_id"], "chain_id")
+        raise _mismatch(f"the format {_FORMAT}", top["format"])
+    chain_id = _read_digest(top["chain_id"], "chain_id")
     listed = top["replicas"]
     if type(listed) is not list or not 1 <= len(listed) <= REPLICAS_MAX:
-        raise _wrong(f"a list of 1 to {REPLICAS_MAX} replicas", listed)
+        raise _mismatch(f"a list of 1 to {REPLICAS_MAX} replicas", listed)
     replicas = tuple(_read_replica(each, chain_id, read_note) for each in listed)
     names = [each.replica for each in replicas]
     if names != sorted(set(names)):
-        raise _wrong("replicas sorted by name, each once", ", ".join(names))
+        raise _mismatch("replicas sorted by name, each once", ", ".join(names))
     return Anchor(chain_id, replicas)
 
 
 def _read_replica(value: Any, chain_id: Digest, read_note: _ReadNote) -> AnchoredReplica:
-    entry = _map(value, "a replica", _REPLICA_KEYS)
+    entry = _read_map(value, "a replica", _REPLICA_KEYS)
     name, size = entry["replica"], entry["size"]
     if type(name) is not str or _REPLICA.fullmatch(name) is None:
-        raise _wrong("the name of a replica", name)
+        raise _mismatch("the name of a replica", name)
     if type(size) is not int or not 1 <= size <= LEAVES_MAX:
-        raise _wrong(f"a size of {name} of 1 to {LEAVES_MAX}", size)
+        raise _mismatch(f"a size of {name} of 1 to {LEAVES_MAX}", size)
     note = read_note(entry["note"], name)
     origin = log_origin(chain_id, name.partition(_INSTANCE)[0])
     if note.checkpoint.origin != origin:
-        raise _wrong(f"a note of the log {origin}", note.checkpoint.origin)
-    root = _digest(entry["root"], f"the root of {name}")
-    chain_head = _digest(entry["chain_head"], f"the chain_head of {name}")
+        raise _mismatch(f"a note of the log {origin}", note.checkpoint.origin)
+    root = _read_digest(entry["root"], f"the root of {name}")
+    chain_head = _read_digest(entry["chain_head"], f"the chain_head of {name}")
     return AnchoredReplica(name, size, root, chain_head, note)
 
 
-def _note(value: Any, name: str) -> Note:
+def _read_note(value: Any, name: str) -> Note:
     if type(value) is not str:
-        raise _wrong(f"the text of a note of {name}", value)
+        raise _mismatch(f"the text of a note of {name}", value)
     try:
         return parse_note(value.encode())
     except UnicodeEncodeError:
@@ -171,42 +171,42 @@ def _check_size(data: bytes) -> None:
 def _load(data: bytes) -> Any:
     """Decode JSON in UTF-8, without repeated keys."""
     try:
-        return json.loads(data.decode(), object_pairs_hook=_pairs)
+        return json.loads(data.decode(), object_pairs_hook=_reject_duplicates)
     except UnicodeDecodeError:
         raise AnchorError("expected an anchor in JSON, found bytes that are no text") from None
     except (ValueError, RecursionError) as error:
         raise AnchorError(f"expected an anchor in JSON, found none: {error}") from None
 
 
-def _pairs(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    found = dict(pairs)
-    if len(found) != len(pairs):
-        raise _wrong("each key once", ", ".join(key for key, _ in pairs))
-    return found
+def _reject_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    mapping = dict(pairs)
+    if len(mapping) != len(pairs):
+        raise _mismatch("each key once", ", ".join(key for key, _ in pairs))
+    return mapping
 
 
-def _map(value: Any, where: str, keys: tuple[str, ...]) -> dict[str, Any]:
+def _read_map(value: Any, where: str, keys: tuple[str, ...]) -> dict[str, Any]:
     if type(value) is not dict or value.keys() != set(keys):
-        found = ", ".join(value) if type(value) is dict else value
-        raise _wrong(f"a map with the keys {', '.join(keys)} as {where}", found)
+        actual = ", ".join(value) if type(value) is dict else value
+        raise _mismatch(f"a map with the keys {', '.join(keys)} as {where}", actual)
     return value
 
 
-def _digest(value: Any, where: str) -> Digest:
+def _read_digest(value: Any, where: str) -> Digest:
     if type(value) is not str or _HEX.fullmatch(value) is None:
-        raise _wrong(f"{2 * DIGEST_SIZE} lower-case hexadecimal digits as {where}", value)
+        raise _mismatch(f"{2 * DIGEST_SIZE} lower-case hexadecimal digits as {where}", value)
     return Digest(bytes.fromhex(value))
 
 
-def _described(checkpoint: Checkpoint) -> str:
+def _describe(checkpoint: Checkpoint) -> str:
     return f"root {checkpoint.root.hex()} at size {checkpoint.size}"
 
 
-def _wrong(expected: str, found: Any) -> AnchorError:
-    return AnchorError(f"expected {expected}, found {_shown(found)}")
+def _mismatch(expected: str, actual: Any) -> AnchorError:
+    return AnchorError(f"expected {expected}, found {_quote(actual)}")
 
 
-def _shown(value: Any) -> str:
+def _quote(value: Any) -> str:
     return repr(value)[:_SHOWN_MAX] if isinstance(value, str | int | float) else _kind(value)
 
 

@@ -142,11 +142,11 @@ def check_policy(
     _check_log(policy, checkpoint, signed)
     present = frozenset(each.name for each in policy.witnesses if each.key in signed)
     if not is_quorum(policy, present):
-        asked = sorted(witnesses_of(policy))
+        witnesses = sorted(witnesses_of(policy))
         raise CheckpointError(
             f"cosignatures that make the quorum {shown(policy.quorum or _NONE)}",
-            f"those of {_listed(each for each in asked if each in present)}; missing: "
-            f"{_listed(each for each in asked if each not in present)}",
+            f"those of {_join_names(each for each in witnesses if each in present)}; missing: "
+            f"{_join_names(each for each in witnesses if each not in present)}",
         )
     if not signed:
         raise CheckpointError("a signature by a key that the policy names", "none")
@@ -163,11 +163,11 @@ def is_quorum(policy: Policy, witnesses: Set[str]) -> bool:
 
 def witnesses_of(policy: Policy) -> frozenset[str]:
     """The witnesses that can contribute to the quorum, by their names in the policy."""
-    wanted = {policy.quorum}
+    reachable = {policy.quorum}
     for group in reversed(policy.groups):
-        if group.name in wanted:
-            wanted.update(group.members)
-    return frozenset(each.name for each in policy.witnesses if each.name in wanted)
+        if group.name in reachable:
+            reachable.update(group.members)
+    return frozenset(each.name for each in policy.witnesses if each.name in reachable)
 
 
 def format_policy(policy: Policy) -> bytes:
@@ -315,13 +315,13 @@ def _define(draft: _Draft, name: str) -> str:
     return name
 
 
-def _read_key(draft: _Draft, text: str, taken: set[PublicKey], what: str) -> VerifierKey:
+def _read_key(draft: _Draft, text: str, used_keys: set[PublicKey], what: str) -> VerifierKey:
     key = parse_vkey(text)
     if key.public_key.algorithm is not Algorithm.ML_DSA_44:
         raise _LineError(f"an {Algorithm.ML_DSA_44} key", str(key.public_key))
-    if key.public_key in taken:
+    if key.public_key in used_keys:
         raise _LineError(f"each {what} key once", f"the {key.public_key} again")
-    taken.add(key.public_key)
+    used_keys.add(key.public_key)
     # An attacker can search for a second key with the name and the 4-byte id of a first one.
     if draft.signers.setdefault((key.name, key.key_id), key.public_key) != key.public_key:
         raise _LineError("one key for a name and key id", f"two for {shown(key.name)}")
@@ -351,13 +351,13 @@ def _check_log(policy: Policy, checkpoint: Checkpoint, signed: Set[VerifierKey])
         return
     listed = [each.key for each in policy.logs if each.key.name == checkpoint.origin]
     if not listed:
-        origins = _listed(each.key.name for each in policy.logs)
+        origins = _join_names(each.key.name for each in policy.logs)
         raise CheckpointError(f"a checkpoint of {origins}", f"one of {shown(checkpoint.origin)}")
     if signed.isdisjoint(listed):
         raise CheckpointError(f"a signature by the log {shown(checkpoint.origin)}", "none")
 
 
-def _listed(names: Iterable[str]) -> str:
+def _join_names(names: Iterable[str]) -> str:
     listed = list(map(shown, names))
     more = f" and {len(listed) - _NAMED_MAX} more" if len(listed) > _NAMED_MAX else ""
     return (", ".join(listed[:_NAMED_MAX]) or "nobody") + more

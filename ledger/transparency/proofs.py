@@ -154,16 +154,16 @@ def consistency(directory: Path, size1: int, size2: int) -> tuple[Digest, ...]:
     return consistency_proof(leaf_hashes(directory, size2), size1)
 
 
-def proof_file(shown: InclusionProof, note: Note, extra: bytes = b"") -> LogProofFile:
+def proof_file(included: InclusionProof, note: Note, extra: bytes = b"") -> LogProofFile:
     """Combine an inclusion proof with a checkpoint of the same log.
 
     Raises:
         LogProofError: They do not belong together.
     """
-    file = LogProofFile(shown.height, shown.proof, note, extra)
-    if note.checkpoint.size != shown.size:
-        raise LogProofError(f"a checkpoint of size {shown.size}", str(note.checkpoint.size))
-    _check_inclusion(file, shown.leaf)
+    file = LogProofFile(included.height, included.proof, note, extra)
+    if note.checkpoint.size != included.size:
+        raise LogProofError(f"a checkpoint of size {included.size}", str(note.checkpoint.size))
+    _check_inclusion(file, included.leaf)
     return file
 
 

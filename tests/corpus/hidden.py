@@ -43,7 +43,7 @@ def keys(forge: Forge, state: ChainState, **changes: object) -> EpochCandidate:
     """New keys of all members, and what is wrong with them."""
     members = tuple(sorted(state.members.nodes))
     pairs = b"".join(sha256("".join(pair).encode()) for pair in combinations(members, 2))
-    number = 1 if state.epoch is None else state.epoch.said.number + 1
+    number = 1 if state.epoch is None else state.epoch.candidate.number + 1
     slots = 2 * REKEY_EVERY + len(members)
     made = EpochCandidate(number, state.height + 2, slots, members, pairs, sha256(b"files"))
     return replace(made, **changes)  # type: ignore[arg-type]

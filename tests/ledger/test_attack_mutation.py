@@ -40,11 +40,11 @@ EQUIVALENT: Mapping[str, str] = {
     " without type(value) is not list": "a pair is a text and a number: as a row",
     "ledger/format/genesis:_read_member: if type(value) is not list or len(value) != 4"
     " without type(value) is not list": "as a row of the codec",
-    "ledger/format/scalars:read: if type(value) is not str or value not in known"
-    " without value not in known": (
+    "ledger/format/scalars:read: if type(value) is not str or value not in choices"
+    " without value not in choices": (
         "the map around it misses a key then, with the same finding in other words"
     ),
-    "ledger/format/seal:_read_said: if type(kind) is not str or kind not in _NUMBERS"
+    "ledger/format/seal:_read_details: if type(kind) is not str or kind not in _NUMBERS"
     " or len(value) != 1 + len(_NUMBERS[kind]) without kind not in _NUMBERS": "as of an enum",
     "ledger/format/genesis:_read_quorum_set: if type(value) is not list or len(value) != 3"
     " without type(value) is not list": "as a row of the codec",
@@ -76,14 +76,14 @@ EQUIVALENT: Mapping[str, str] = {
     ),
     "ledger/seal_verification:_check_justified: [seal.node for seal in block.seal.verdicts "
     "if seal.accept is not rejected and seal.candidate == judged and (seal.node in "
-    "known.members.nodes)] without seal.node in known.members.nodes": (
+    "context.members.nodes)] without seal.node in context.members.nodes": (
         "who stands in no quorum set counts in none"
     ),
-    "ledger/audit/equivocation:_contradicting: {(each.node, each.statement): each for each"
-    " in said if each.node in suspects and"
-    " self._verify(signature_check('BAD_SIGNATURE', each, known)) is None} without each.node"
+    "ledger/audit/equivocation:_find_contradictions: {(each.node, each.statement): each for each"
+    " in sources if each.node in suspects and"
+    " self._verify(signature_check('BAD_SIGNATURE', each, context)) is None} without each.node"
     " in suspects": ("spares checking the signatures of those who contradict nothing"),
-    "ledger/audit/chains:histories: known.append(history)": "spares judging by one history twice",
+    "ledger/audit/chains:histories: yielded.append(history)": "spares judging by one history twice",
     "ledger/audit/proofs:_check_total: check_short_count(rule, short_count, content)": (
         "no case has an adaptive bound: test_the_audit_finds_a_false_count audits one"
     ),

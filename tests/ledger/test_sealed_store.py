@@ -68,8 +68,8 @@ def test_files_keep_the_key_that_was_the_newest_when_they_came(tmp_path: Path) -
     seal_store(tmp_path / "blobs", KEY)
     one, other = BlobStore(tmp_path / "blobs"), BlobStore(tmp_path / "blobs")
     old = one.put(MODEL)
-    one.seal(NEWER)
-    one.seal(NEWER)
+    one.use_key(NEWER)
+    one.use_key(NEWER)
     new = one.put(MODEL[1:])
     assert [each.get(name) for each in (one, other) for name in (old, new)] == [
         MODEL,
@@ -85,6 +85,6 @@ def test_files_keep_the_key_that_was_the_newest_when_they_came(tmp_path: Path) -
 
 def test_a_store_in_clear_stays_so(tmp_path: Path) -> None:
     store = BlobStore(tmp_path / "blobs")
-    store.seal(KEY)
+    store.use_key(KEY)
     assert store.path(store.put(MODEL)).read_bytes() == MODEL
     assert not (tmp_path / KEY_FILE).exists()

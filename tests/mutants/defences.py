@@ -80,8 +80,8 @@ _MASKS = (
     Defence(
         "two members have the seed that two others have",
         "ledger/secure_aggregation/key_exchange.py",
-        'body += self._drawn("root", author)',
-        'body += self._drawn("root")',
+        'body += self._derive("root", author)',
+        'body += self._derive("root")',
         _KEYS + "every_two_members_have_a_root_that_nobody_else_has",
     ),
     Defence(
@@ -175,8 +175,8 @@ _SECRETS = (
     Defence(
         "shares that were never dealt convict an honest member",
         "ledger/evidence/seeds.py",
-        "if not known or sha256(share) != share_digest(",
-        "if not known or not share_digest(",
+        "if not was_dealt or sha256(share) != share_digest(",
+        "if not was_dealt or not share_digest(",
         _OPENING + "shares_of_an_honest_member_convict_nobody",
     ),
     Defence(
@@ -224,7 +224,7 @@ _SECRETS = (
     Defence(
         "a pair of members without a seed, whose masks nobody checks",
         "ledger/epochs.py",
-        "if len(said.pairs) != DIGEST_SIZE * count:",
+        "if len(candidate.pairs) != DIGEST_SIZE * count:",
         "if False:",
         _KEYS + "an_epoch_has_a_commitment_of_every_pair",
     ),
@@ -248,7 +248,7 @@ _NEW_KEYS = (
     Defence(
         "a disk that is stolen later opens what was sealed to its owner before",
         "ledger/secure_aggregation/key_exchange.py",
-        'return derived(secret, _DRAWN_LABEL, slot, "next")',
+        'return derived(secret, _DERIVATION_LABEL, slot, "next")',
         "return secret",
         _KEYS + "a_disk_that_is_stolen_later_opens_no_epoch_before",
     ),
@@ -276,7 +276,7 @@ _NEW_KEYS = (
     Defence(
         "one member is given another part of the files key than all others",
         "ledger/secure_aggregation/key_exchange.py",
-        "or sha256(given) != part:",
+        "or sha256(received_part) != part:",
         "or not part:",
         "tests/ledger/test_epochs.py::"
         "test_who_seals_another_part_than_it_names_has_no_root_with_that_member",
@@ -284,7 +284,7 @@ _NEW_KEYS = (
     Defence(
         "a convicted hospital opens later files",
         "ledger/epochs.py",
-        "or not convicted.isdisjoint(epoch.said.members)",
+        "or not convicted.isdisjoint(epoch.candidate.members)",
         "",
         "tests/ledger/test_epochs.py::test_when_new_keys_are_due",
     ),
@@ -346,8 +346,8 @@ _JUDGEMENT = (
     Defence(
         "another masked vector than was signed, once the functional is known",
         "ledger/evidence/opening.py",
-        "if found is None or sha256(data) != expected:",
-        "if found is None:",
+        "if words is None or sha256(data) != expected:",
+        "if words is None:",
         _OPENING + "an_author_cannot_show_another_vector_than_it_handed_in",
     ),
     Defence(
@@ -417,14 +417,14 @@ _JUDGEMENT = (
     Defence(
         "two members contradict each other, and the honest one is convicted as well",
         "ledger/evidence/opening.py",
-        "if said == values_bytes(pair_claim(function, evidence.seed, author, partner)):",
+        "if claim == values_bytes(pair_claim(function, evidence.seed, author, partner)):",
         "if False:",
         _OPENING + "a_true_claim_about_a_mask_convicts_nobody",
     ),
     Defence(
         "an honest update is taken for one that was not proven",
         "ledger/evidence/opening.py",
-        "if is_proven(shown_by(rule, *said)):",
+        "if is_proven(shown_by(rule, *revealed)):",
         "if False:",
         _OPENING + "truthful_answers_of_honest_members_convict_nobody",
     ),
@@ -441,14 +441,14 @@ _DRAWS = (
     Defence(
         "two members back one false claim, and nobody contradicts them",
         "ledger/secure_aggregation/dispute.py",
-        "found.closed if found.anybody else self._drawn()",
-        "found.closed",
+        "culprits.closed if culprits.anybody else self._draw_pairs()",
+        "culprits.closed",
         _OPENING + "two_who_back_one_false_claim_are_convicted_once_their_seed_is_drawn",
     ),
     Defence(
         "a false claim where nobody will look: of who knows the draw",
         "ledger/secure_aggregation/dispute.py",
-        "if shown and author not in self._answers:",
+        "if has_revealed and author not in self._answers:",
         "if False:",
         _OPENING + "nobody_answers_who_may_know_the_draw",
     ),
@@ -469,7 +469,7 @@ _DRAWS = (
     Defence(
         "the seed of two authors that nobody asked for",
         "ledger/secure_aggregation/dispute.py",
-        "return pair in self.due or not self._shown",
+        "return pair in self.due or not self._revealed",
         "return True",
         _OPENING + "the_seed_of_two_authors_counts_only_if_it_is_due",
     ),
@@ -521,8 +521,8 @@ _TWICE = (
     Defence(
         "an update in the name of an honest author is its second one",
         "ledger/evidence/verify.py",
-        "for each in pair:\n        _check_update_signed(each, court)",
-        "_check_update_signed(pair[0], court)",
+        "for each in pair:\n        _check_update_signed(each, context)",
+        "_check_update_signed(pair[0], context)",
         "tests/ledger/test_two_updates.py::test_nobody_is_convicted_by_one_update[BAD_SIGNATURE]",
     ),
 )

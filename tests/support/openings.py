@@ -146,7 +146,7 @@ class Coalition:
         core = self.forge.core(state, RecordType.COLLECTED, candidate)
         self.block: Block = self.forge.seal(core, accepting=self.forge.voters)
         self.state = grow(state, self.block)
-        self.epoch = epoch_of(self.state).said
+        self.epoch = epoch_of(self.state).candidate
         proofs = {node: each.proof for node, each in self.hidden.items()}
         pledges = {node: each.pledge for node, each in self.hidden.items()}
         self.files = CollectionFiles(masked, proofs, pledges)

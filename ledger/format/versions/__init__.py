@@ -42,9 +42,9 @@ def format_of(core: Mapping[str, Any]) -> Format:
     number = core.get("version", CURRENT.number)  # without one, the codec reports the error
     if type(number) is int and number in FORMATS:
         return FORMATS[number]
-    known = ", ".join(map(str, FORMATS))
-    expected = f"a ledger of format {known}, which this tclearn reads"
-    raise Violation("BAD_VERSION", expected, _writer(number, core))
+    supported = ", ".join(map(str, FORMATS))
+    expected = f"a ledger of format {supported}, which this tclearn reads"
+    raise Violation("BAD_VERSION", expected, _describe_writer(number, core))
 
 
 def is_released(unreleased: str | None) -> bool:
@@ -53,7 +53,7 @@ def is_released(unreleased: str | None) -> bool:
 
 
 def check_draft(core: Any) -> None:
-    """Say whose it is if the map of a genesis that cannot be read is of a draft.
+    """Check that the map of an unreadable genesis is not of a draft format.
 
     Raises:
         Violation: ``BAD_VERSION``.
@@ -63,16 +63,16 @@ def check_draft(core: Any) -> None:
         raise Violation("BAD_VERSION", "a released format", OTHER_DRAFT)
 
 
-def _writer(number: object, core: Mapping[str, Any]) -> str:
+def _describe_writer(number: object, core: Mapping[str, Any]) -> str:
     """The version that wrote a record of an unknown format, as far as it is known."""
     if type(number) is not int:
         return f"version {number!r}"[:80]
     if 0 < number < CURRENT.number:
         return f"format {number}, written by an unreleased version of tclearn"
-    return f"format {number}: {_newer(core)}"
+    return f"format {number}: {_suggest_version(core)}"
 
 
-def _newer(core: Mapping[str, Any]) -> str:
+def _suggest_version(core: Mapping[str, Any]) -> str:
     """Every genesis names the tclearn that wrote it, in its environment."""
     place: Any = core
     for name in ("body", "environment", "tclearn"):

@@ -22,11 +22,11 @@ class Format:
     number: int
     """The version number in its records."""
     as_now: Callable[[Map], Map] = same
-    """The map of a core in the words of the format that is written now. Raises `Violation`."""
+    """Converts the map of a core to the current format. Raises `Violation`."""
     leader: Callable[[int, Iterable[NodeId]], NodeId] = leader_of
     """Chooses the leader of a slot among the eligible nodes."""
     signer: Callable[[Digest, str], str] = log_origin
-    """The name by which a node signs heads of logs on a chain."""
+    """The name by which a node signs checkpoints on a chain."""
     notices_name_slot: bool = True
     """Whether the signed content of a notice includes its slot."""
     notices_change_members: bool = True

@@ -36,14 +36,14 @@ _GENESIS = {
 }
 
 
-def _as_now(core: Map) -> Map:
+def _upgrade(core: Map) -> Map:
     body = core.get("body")
     if core.get("type") == "genesis" and type(body) is dict:
-        core = {**core, "body": _genesis(body)}
+        core = {**core, "body": _upgrade_genesis(body)}
     return FORMAT_4.as_now(core)
 
 
-def _genesis(body: Map) -> Map:
+def _upgrade_genesis(body: Map) -> Map:
     if body.keys() != _GENESIS:
         raise misfit(f"a map of {', '.join(sorted(_GENESIS))}", body)
     norm, data = body["norm"], body["data"]
@@ -51,11 +51,13 @@ def _genesis(body: Map) -> Map:
         **body,
         "environment": {"digest": DIGEST.read_as("environment", body["environment"]).hex()},
         "norm": {**norm, "edition": Implied(1)} if type(norm) is dict else norm,
-        "data": {**data, "hospitals": _rows(data.get("hospitals"))} if type(data) is dict else data,
+        "data": {**data, "hospitals": _fill_row_counts(data.get("hospitals"))}
+        if type(data) is dict
+        else data,
     }
 
 
-def _rows(hospitals: Any) -> Any:
+def _fill_row_counts(hospitals: Any) -> Any:
     """With the largest row count that a record allows, since no hospital had committed to fewer."""
     if type(hospitals) is not list or not all(type(each) is list for each in hospitals):
         return hospitals
@@ -74,7 +76,7 @@ def _signer(_: Digest, node: str) -> str:
 FORMAT_1 = replace(
     FORMAT_4,
     number=1,
-    as_now=_as_now,
+    as_now=_upgrade,
     leader=_leader,
     signer=_signer,
     notices_name_slot=False,

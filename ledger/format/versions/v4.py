@@ -7,7 +7,7 @@ from .format import Map
 from .v5 import FORMAT_5
 
 
-def _as_now(core: Map) -> Map:
+def _upgrade(core: Map) -> Map:
     """Refuse a record that uses a later feature, which 0.1.0 could not read."""
     body = core.get("body")
     if type(body) is dict:
@@ -26,4 +26,4 @@ def _as_now(core: Map) -> Map:
     return FORMAT_5.as_now(core)
 
 
-FORMAT_4 = replace(FORMAT_5, number=4, as_now=_as_now)
+FORMAT_4 = replace(FORMAT_5, number=4, as_now=_upgrade)

@@ -392,7 +392,7 @@ def test_who_deals_shares_of_another_seed_and_falls_silent_is_named(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Nobody can open its update, and what it had dealt shows why."""
-    truthful = collecting._pledge
+    truthful = collecting._make_pledge
 
     def other(keys: EpochKeys, *how: Any) -> Pledge:
         def deal_others(secrets: Sequence[bytes], *rest: Any) -> Any:
@@ -405,7 +405,7 @@ def test_who_deals_shares_of_another_seed_and_falls_silent_is_named(
     def silent(_: Host, sender: str, message: Any) -> list[Any]:
         return [] if isinstance(message, SeedMessage) and sender == "hospital-5" else [message]
 
-    monkeypatch.setattr(collecting, "_pledge", other)
+    monkeypatch.setattr(collecting, "_make_pledge", other)
     found = run(tmp_path, HIDDEN, change=silent, rounds=1)
     assert found.types == ["epoch", "collected", "evidence", "end"]
     assert convicted(found) == {"hospital-5": Misconduct.SHARES}

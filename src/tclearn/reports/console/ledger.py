@@ -255,7 +255,7 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
     facts = [
         ("height", f"{model_at.state.height}, at {seconds(model_at.state.time_us)}"),
         ("model", model_at.model.model.tensors.hex()),
-        ("file", shell_word(str(path)) + (" (encrypted)" if store.sealed else "")),
+        ("file", shell_word(str(path)) + (" (encrypted)" if store.encrypted else "")),
         (
             "accepted",
             f"at height {model_at.model.height}" if model_at.model.height else "in the genesis",

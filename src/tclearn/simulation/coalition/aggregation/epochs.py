@@ -99,7 +99,7 @@ class EpochExchange:
             members = _find_agreeing_members(self._slot.node, pairs)
         if not greatest_quorum(members, state.members.quorum_sets):
             return ()
-        number = 1 if state.epoch is None else state.epoch.said.number + 1
+        number = 1 if state.epoch is None else state.epoch.candidate.number + 1
         return self._slot.propose(self._exchange.candidate(number, members))
 
 

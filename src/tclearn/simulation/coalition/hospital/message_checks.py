@@ -196,7 +196,7 @@ def _check_collection(
     if len(files) != 1 + 2 * count:
         raise Violation("BAD_PROOF_FILE", "a masked sum, proofs and pledges", "other files")
     check_masked_sum(rule, candidate, files[0])
-    members = epoch_of(state).said.members
+    members = epoch_of(state).candidate.members
     hidden = zip(candidate.updates, files[1 : 1 + count], files[1 + count :], strict=True)
     for entry, proof, pledge in hidden:
         file = verifier.check_proof(rule, entry, core.slot, core.prev, candidate.base, proof)

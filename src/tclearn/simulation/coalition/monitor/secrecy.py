@@ -75,7 +75,7 @@ class SecrecyChecker:
             return
         earlier = (slot for slot in self._collected if slot < message.slot)
         slot = max(earlier, default=message.slot - 1)
-        members = self._epoch(slot).said.members
+        members = self._epoch(slot).candidate.members
         everybody = set(members)
         if message.own_seed:
             self._shown[slot, frozenset({message.author})] = everybody
@@ -138,7 +138,7 @@ class SecrecyChecker:
 
     def _epoch(self, slot: int) -> Epoch:
         """The keys that were valid in a slot."""
-        return next(each for each in reversed(self._epochs) if each.said.since <= slot)
+        return next(each for each in reversed(self._epochs) if each.candidate.since <= slot)
 
     def _report_sums(self) -> Iterator[str]:
         """Report the recovered sums, and why the others failed."""
@@ -172,7 +172,7 @@ class SecrecyChecker:
 
     def _groups(self, slot: int) -> Iterator[list[NodeId]]:
         """Yield the groups of honest hospitals that share secrets unknown to attackers."""
-        left = sorted(self._honest & set(self._epoch(slot).said.members))
+        left = sorted(self._honest & set(self._epoch(slot).candidate.members))
         while left:
             group = [left.pop(0)]
             for each in group:  # which grows
@@ -185,7 +185,7 @@ class SecrecyChecker:
         """Whether the revealed shares and the attackers' own suffice to recover a secret."""
         shown = self._shown.get((slot, secret), set())
         epoch = self._epoch(slot)
-        liars = self._liars & set(epoch.said.members)
+        liars = self._liars & set(epoch.candidate.members)
         return len(shown | liars) >= epoch.threshold
 
     def _check_sets(self, opened: Collection[frozenset[NodeId]], time_us: int) -> None:

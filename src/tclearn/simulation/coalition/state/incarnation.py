@@ -179,9 +179,9 @@ class Incarnation:
         """Use the keys of the ledger's current epoch, also to encrypt files."""
         epoch = self.replica.state.epoch
         if epoch is not None and self.kept_keys is not None:
-            self.kept_keys.follow(epoch.said)
+            self.kept_keys.follow(epoch.candidate)
             if self.kept_keys.keys is not None:
-                self.replica.blobs.seal(self.kept_keys.keys.files)
+                self.replica.blobs.use_key(self.kept_keys.keys.files)
 
     def apply_consent(self) -> None:
         """Use only the records that the ledger and the patients allow in the next round."""
