@@ -47,10 +47,10 @@ def plan_split(quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool) -
     Raises:
         SimulationError: The splitting set cannot be computed.
     """
-    found = minimum_splitting(quorum_sets, deletion=deletion)
-    if found is None:
+    splitting = minimum_splitting(quorum_sets, deletion=deletion)
+    if splitting is None:
         return SplitPlan(None, (), (), "these quorum sets have no splitting set")
-    return carried_out(found, quorum_sets, faulty, deletion=deletion)
+    return carried_out(splitting, quorum_sets, faulty, deletion=deletion)
 
 
 def plan_split_by(
@@ -61,9 +61,9 @@ def plan_split_by(
     Raises:
         SimulationError: It takes too long to find out whether they can.
     """
-    found = divided_by(frozenset(liars), quorum_sets, deletion=deletion)
-    if found is not None:
-        return carried_out(found, quorum_sets, None, deletion=deletion)
+    splitting = divided_by(frozenset(liars), quorum_sets, deletion=deletion)
+    if splitting is not None:
+        return carried_out(splitting, quorum_sets, None, deletion=deletion)
     rest = sorted(set(quorum_sets) - set(liars))
     if len(rest) < 2:
         return SplitPlan(
@@ -77,13 +77,13 @@ def plan_split_by(
 
 
 def carried_out(
-    found: Splitting, quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool
+    splitting: Splitting, quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool
 ) -> SplitPlan:
     """Like `plan_split`, for a given splitting set."""
-    needed = sorted(found.liars)
+    needed = sorted(splitting.liars)
     liars = tuple(needed[: len(needed) if faulty is None else faulty])
     honest = needed[len(liars) :]
-    sides = [sorted(side) for side in found.sides]
+    sides = [sorted(side) for side in splitting.sides]
     for index, hospital in enumerate(honest):
         sides[index % 2].append(hospital)
     groups = (
@@ -92,7 +92,7 @@ def carried_out(
     )
     faults: list[Fault] = [Twin(kind="twin", hospital=liar) for liar in liars]
     if deletion and not honest:
-        faults += _lies(quorum_sets, found)
+        faults += _false_quorum_sets(quorum_sets, splitting)
     faults.append(Partition(kind="partition", groups=groups, start="0 s", heal="never"))  # type: ignore[arg-type]  # text, as in a file
     if honest:
         reason = (
@@ -103,7 +103,7 @@ def carried_out(
     return SplitPlan(len(needed), liars, tuple(faults), reason)
 
 
-def _walls(partition: Partition, from_round: int) -> Iterator[Firewall]:
+def _build_firewalls(partition: Partition, from_round: int) -> Iterator[Firewall]:
     """The firewalls that stop the messages of some rounds between the groups, both ways."""
     for senders, receivers in permutations(partition.groups, 2):
         yield Firewall(
@@ -116,18 +116,25 @@ def _walls(partition: Partition, from_round: int) -> Iterator[Firewall]:
         )
 
 
-def _lies(quorum_sets: QuorumSets, found: Splitting) -> list[Slices]:
+def _false_quorum_sets(quorum_sets: QuorumSets, splitting: Splitting) -> list[Slices]:
     """The false quorum set of each liar whose own is not satisfied on both sides.
 
     The liar claims to need one hospital of either side, so each of its instances follows the side
     that it is on. A liar that trusted only itself would decide before any peer heard of it.
     """
-    liars = found.liars
-    there = [convinced(side, liars, quorum_sets, deletion=True) for side in found.sides]
+    liars = splitting.liars
+    convinced_sides = [
+        convinced(side, liars, quorum_sets, deletion=True) for side in splitting.sides
+    ]
     return [
-        Slices(kind="slices", hospital=liar, threshold=2, validators=(liar, *(s[0] for s in there)))
+        Slices(
+            kind="slices",
+            hospital=liar,
+            threshold=2,
+            validators=(liar, *(s[0] for s in convinced_sides)),
+        )
         for liar in sorted(liars)
-        if not all(is_quorum_slice(quorum_sets[liar], {*side, *liars}) for side in there)
+        if not all(is_quorum_slice(quorum_sets[liar], {*side, *liars}) for side in convinced_sides)
     ]
 
 
@@ -149,7 +156,7 @@ def expanded(scenario: Scenario) -> Scenario:
             )
             faults += plan.faults
         elif isinstance(fault, Partition) and fault.from_round is not None:
-            faults += _walls(fault, fault.from_round)
+            faults += _build_firewalls(fault, fault.from_round)
         else:
             faults.append(fault)
     if len(faults) == len(scenario.faults) and all(

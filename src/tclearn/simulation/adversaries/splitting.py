@@ -54,19 +54,21 @@ def minimum_splitting(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting |
     Raises:
         SimulationError: The quorum sets have no closed form, and searching takes too long.
     """
-    found = closed_form(quorum_sets)
-    if found is not None:
-        return found
+    splitting = closed_form(quorum_sets)
+    if splitting is not None:
+        return splitting
     if len(quorum_sets) <= SEARCH_MAX:
         return search(quorum_sets, deletion=deletion)
-    found = analysed(quorum_sets)
+    splitting = analysed(quorum_sets)
     # A set that splits without deletion also splits with it; the smallest is then the same.
     if (
-        found is None
+        splitting is None
         or deletion
-        or all(splits(side, found.liars, quorum_sets, deletion=False) for side in found.sides)
+        or all(
+            splits(side, splitting.liars, quorum_sets, deletion=False) for side in splitting.sides
+        )
     ):
-        return found
+        return splitting
     raise SimulationError(
         f"expected at most {SEARCH_MAX} hospitals, or quorum sets of Byzantine hospitals that are "
         f"satisfied on both sides, found {len(quorum_sets)} hospitals with others"
@@ -83,20 +85,20 @@ def analysed(quorum_sets: QuorumSets) -> Splitting | None:
         SimulationError: It takes more steps than that.
     """
     fbas = Fbas(quorum_sets)
-    found = minimum_splitting_set(fbas, after(STEPS_MAX), Engine.PYTHON)
-    if not found.proved:
-        sizes = f"from {found.lower} to {found.upper} hospitals"
+    minimum = minimum_splitting_set(fbas, after(STEPS_MAX), Engine.PYTHON)
+    if not minimum.proved:
+        sizes = f"from {minimum.lower} to {minimum.upper} hospitals"
         raise SimulationError(
             f"the smallest splitting set was not found within the time limit; it has {sizes}"
         )
-    if found.members is None:
+    if minimum.members is None:
         return None
-    liars = fbas.mask(found.members)
+    liars = fbas.mask(minimum.members)
     pair = disjoint_masks(delete(fbas.trust, liars, liars))
     if pair is None:
         raise SimulationError("expected two disjoint quorums outside a splitting set, found none")
     second = fbas.names(pair[1])
-    return Splitting(found.members, (frozenset(quorum_sets) - found.members - second, second))
+    return Splitting(minimum.members, (frozenset(quorum_sets) - minimum.members - second, second))
 
 
 def closed_form(quorum_sets: QuorumSets) -> Splitting | None:
@@ -114,9 +116,9 @@ def closed_form(quorum_sets: QuorumSets) -> Splitting | None:
         return None
     others = sorted(set(quorum_sets) - named)
     if not quorum_set.inner_sets:
-        parts = _divided(sorted(quorum_set.validators), quorum_set.threshold)
+        parts = _divide_flat(sorted(quorum_set.validators), quorum_set.threshold)
     elif _is_even(quorum_set):
-        parts = _divided_organisations(quorum_set)
+        parts = _divide_organisations(quorum_set)
     else:
         return None
     liars, first, second = parts
@@ -136,7 +138,7 @@ def _is_even(quorum_set: QuorumSet) -> bool:
     return not quorum_set.validators and len(shapes) == 1 and not nested
 
 
-def _divided(entries: Sequence[NodeId], threshold: int) -> _Parts:
+def _divide_flat(entries: Sequence[NodeId], threshold: int) -> _Parts:
     """Divide a flat set: the last 2T - n lie, and the others form two equal sides."""
     liar_count = max(0, 2 * threshold - len(entries))
     honest = entries[: len(entries) - liar_count]
@@ -144,7 +146,7 @@ def _divided(entries: Sequence[NodeId], threshold: int) -> _Parts:
     return entries[len(honest) :], honest[::2], honest[1::2]
 
 
-def _divided_organisations(quorum_set: QuorumSet) -> _Parts:
+def _divide_organisations(quorum_set: QuorumSet) -> _Parts:
     """Divide organisations: the last 2T - N are split inside, and the others stay whole."""
     organisations = sorted(sorted(each.validators) for each in quorum_set.inner_sets)
     shared_count = max(0, 2 * quorum_set.threshold - len(organisations))
@@ -152,7 +154,7 @@ def _divided_organisations(quorum_set: QuorumSet) -> _Parts:
     liars: list[NodeId] = []
     first, second = [*chain(*whole[::2])], [*chain(*whole[1::2])]
     for organisation in organisations[len(whole) :]:
-        parts = _divided(organisation, quorum_set.inner_sets[0].threshold)
+        parts = _divide_flat(organisation, quorum_set.inner_sets[0].threshold)
         liars += parts[0]
         first += parts[1]
         second += parts[2]
@@ -165,34 +167,36 @@ def search(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting | None:
     Among the smallest sets, one whose liars need no false quorum sets is preferred, because
     verdicts are counted by the declared ones.
     """
-    found = next(_by_size(quorum_sets, deletion=deletion), ())
-    for each in found if deletion else ():
-        as_declared = _division(each.liars, sorted(quorum_sets), quorum_sets, deletion=False)
+    smallest = next(_splittings_by_size(quorum_sets, deletion=deletion), ())
+    for each in smallest if deletion else ():
+        as_declared = _try_division(each.liars, sorted(quorum_sets), quorum_sets, deletion=False)
         if as_declared is not None:
             return as_declared
-    return found[0] if found else None
+    return smallest[0] if smallest else None
 
 
 def minimal_splittings(quorum_sets: QuorumSets, *, deletion: bool) -> Iterator[Splitting]:
     """Yield every minimal splitting set, smallest first, for at most `SEARCH_MAX` hospitals."""
-    for found in _by_size(quorum_sets, deletion=deletion):
-        yield from found
+    for splittings in _splittings_by_size(quorum_sets, deletion=deletion):
+        yield from splittings
 
 
-def _by_size(quorum_sets: QuorumSets, *, deletion: bool) -> Iterator[tuple[Splitting, ...]]:
+def _splittings_by_size(
+    quorum_sets: QuorumSets, *, deletion: bool
+) -> Iterator[tuple[Splitting, ...]]:
     """Yield the minimal splitting sets of each size that has some."""
     nodes = sorted(quorum_sets)
     smaller: list[frozenset[NodeId]] = []
     for size in range(len(nodes) - 1):
         chosen = (frozenset(liars) for liars in combinations(nodes, size))
         divisions = (
-            _division(liars, nodes, quorum_sets, deletion=deletion)
+            _try_division(liars, nodes, quorum_sets, deletion=deletion)
             for liars in chosen
             if not any(each <= liars for each in smaller)
         )
-        if found := tuple(each for each in divisions if each is not None):
-            smaller += [each.liars for each in found]
-            yield found
+        if splittings := tuple(each for each in divisions if each is not None):
+            smaller += [each.liars for each in splittings]
+            yield splittings
 
 
 def divided_by(
@@ -213,12 +217,12 @@ def divided_by(
     if deletion or all(splits(side, liars, quorum_sets, deletion=False) for side in sides):
         return Splitting(liars, sides)
     if len(quorum_sets) <= SEARCH_MAX:
-        return _division(liars, sorted(quorum_sets), quorum_sets, deletion=False)
-    found = f"found {len(quorum_sets)} hospitals with different quorum sets"
-    raise SimulationError(f"expected at most {SEARCH_MAX} hospitals, {found}")
+        return _try_division(liars, sorted(quorum_sets), quorum_sets, deletion=False)
+    actual = f"found {len(quorum_sets)} hospitals with different quorum sets"
+    raise SimulationError(f"expected at most {SEARCH_MAX} hospitals, {actual}")
 
 
-def _division(
+def _try_division(
     liars: frozenset[NodeId], nodes: Sequence[NodeId], quorum_sets: QuorumSets, *, deletion: bool
 ) -> Splitting | None:
     rest = [node for node in nodes if node not in liars]

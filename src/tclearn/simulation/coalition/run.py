@@ -83,7 +83,7 @@ def simulate(
         StoreError: The run cannot be written.
     """
     if scenario.seals_files:
-        directory.seal(files_key(scenario, coalition))
+        directory.encrypt(files_key(scenario, coalition))
     run = _Simulation(expanded(scenario), coalition, directory, progress, follower, barrier)
     hear = None if follower is None else follower.traced
     kept_bytes = None if barrier is None else barrier.trace_bytes

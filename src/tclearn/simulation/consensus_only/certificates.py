@@ -94,11 +94,11 @@ def check(certificate: Certificate, protocol: str, node: NodeId, quorum_sets: Qu
 
 
 def statements_for(
-    value: Digest, protocol: str, said: Mapping[NodeId, Sequence[Statement]], slot: int
+    value: Digest, protocol: str, by_node: Mapping[NodeId, Sequence[Statement]], slot: int
 ) -> Sequence[tuple[Signed, ...]]:
     """The statements of all hospitals for a value, in one set per view; one set decided it."""
     views: dict[int, dict[NodeId, Statement]] = {}
-    for node, statements in said.items():
+    for node, statements in by_node.items():
         for each in statements:
             kind = isinstance(each, deciding_kinds(protocol)) and each.slot == slot
             if not kind or decided_value(each) != value:

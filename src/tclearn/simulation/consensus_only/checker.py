@@ -38,11 +38,9 @@ class Fork:
     """Two honest instances that decided a slot differently."""
 
     slot: int
-    """The slot."""
     first: Digest
     """The value that was decided first."""
     second: Digest
-    """The other."""
 
 
 class Checker:
@@ -139,14 +137,14 @@ class Checker:
             return
         before = self._decisions.setdefault((slot, instance), value)
         if before != value:
-            found = f"{instance} decided slot {slot} twice: {short(before)} and {short(value)}"
-            self._violate(Property.SINGLE_DECISION, found, time_us)
+            reason = f"{instance} decided slot {slot} twice: {short(before)} and {short(value)}"
+            self._violate(Property.SINGLE_DECISION, reason, time_us)
         if (slot, value) not in self._justified:
-            found = (
+            reason = (
                 f"{instance} decided {short(value)} in slot {slot}, which was justified at no "
                 "honest hospital"
             )
-            self._violate(Property.VALIDITY, found, time_us)
+            self._violate(Property.VALIDITY, reason, time_us)
         self._check_agreement(instance, slot, value, time_us)
         if slot == self._slots and instance in self._watched:
             self._waiting.discard(instance)
@@ -156,12 +154,12 @@ class Checker:
 
     def findings(self, *, quiet: bool) -> Mapping[Property, Finding]:
         """The status of every property at the end; `quiet` means that no events remained."""
-        found = {
+        findings = {
             each: self._violations.get(each, Finding(Status.HELD, reason))
             for each, reason in _HELD.items()
         }
-        found[Property.TERMINATION] = self._termination(quiet=quiet)
-        return found
+        findings[Property.TERMINATION] = self._termination(quiet=quiet)
+        return findings
 
     def _termination(self, *, quiet: bool) -> Finding:
         if not self._waiting:
@@ -199,10 +197,10 @@ class Checker:
         if instance in self._alone:
             return  # a quorum of one prepares and commits at once, without a word between
         if (statement.slot, ballot.value) not in self._prepared:
-            found = (
+            reason = (
                 f"{instance} accepted commit of {short(ballot.value)}, which no hospital prepared"
             )
-            self._violate(Property.COMMIT_AFTER_PREPARE, found, time_us)
+            self._violate(Property.COMMIT_AFTER_PREPARE, reason, time_us)
 
     def _check_agreement(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
         first, who = self._decided.setdefault(slot, (value, instance))
@@ -210,16 +208,18 @@ class Checker:
             return
         self._forked.add(slot)
         self.forks.append(Fork(slot, first, value))
-        found = f"in slot {slot} {who} decided {short(first)} and {instance} decided {short(value)}"
-        self._violate(Property.AGREEMENT, found, time_us)
+        reason = (
+            f"in slot {slot} {who} decided {short(first)} and {instance} decided {short(value)}"
+        )
+        self._violate(Property.AGREEMENT, reason, time_us)
 
     def _violate(self, which: Property, reason: str, time_us: int) -> None:
         self._violations.setdefault(which, Finding(Status.VIOLATED, reason, time_us))
 
 
-def by_hospital(said: Mapping[str, list[Statement]]) -> dict[NodeId, list[Statement]]:
+def by_hospital(by_instance: Mapping[str, list[Statement]]) -> dict[NodeId, list[Statement]]:
     """Merge the statements of an instance and its twin, which sign under one name."""
     joined: dict[NodeId, list[Statement]] = {}
-    for instance in sorted(said):
-        joined.setdefault(NodeId(hospital_of(instance)), []).extend(said[instance])
+    for instance in sorted(by_instance):
+        joined.setdefault(NodeId(hospital_of(instance)), []).extend(by_instance[instance])
     return joined

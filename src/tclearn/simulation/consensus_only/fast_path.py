@@ -94,7 +94,6 @@ class _Justified:
     """A value that may be decided."""
 
     value: Digest
-    """The value."""
     at_us: Times
     """int64[n]: the time from which it is justified at each hospital."""
 
@@ -134,7 +133,7 @@ class _Run:
         """Judged mode: the leader's proposal, then each hospital's verdict."""
         trial, coalition = self._trial, self.flat_coalition
         proposal = proposal_of(_SLOT, 0)
-        heard = self._say_alone(_LEADER, 0, self._sizes(proposal))
+        heard = self._broadcast_alone(_LEADER, 0, self._sizes(proposal))
         self._validated = stated = heard + trial.waits.validate_us
         self._over_by(trial.waits.proposal_us)
         self._over_by(int(stated.min()) + trial.waits.verdict_us)
@@ -143,7 +142,7 @@ class _Run:
             self._sizes(Verdict(_SLOT, proposal.candidate, accept, reason_of(accept), ()))
             for accept in (True, False)
         )
-        verdicts = self._say(stated, np.where(accepting, yes, no))
+        verdicts = self._broadcast(stated, np.where(accepting, yes, no))
         counted = accepting[coalition.validators]
         for value, judges, needed in (
             (proposal.accepted, coalition.validators[counted], coalition.threshold),
@@ -151,7 +150,9 @@ class _Run:
         ):
             if len(judges) >= needed:
                 # No hospital decides before its own verdict.
-                return _Justified(value, np.maximum(stated, _nth(verdicts, judges, needed)))
+                return _Justified(
+                    value, np.maximum(stated, _nth_arrival_us(verdicts, judges, needed))
+                )
         return None
 
     # The protocols.
@@ -161,9 +162,9 @@ class _Run:
         coalition, sizes = self.flat_coalition, self._sizes(Vote(_SLOT, justified.value))
         if self._trial.protocol == "authority":
             alone = coalition.authority
-            heard = self._say_alone(alone, int(justified.at_us[alone]), sizes)
+            heard = self._broadcast_alone(alone, int(justified.at_us[alone]), sizes)
             return _Decided(heard, np.array([alone]), 1)
-        votes = self._say(justified.at_us, sizes)
+        votes = self._broadcast(justified.at_us, sizes)
         return self._convinced(votes)
 
     def agree(self, justified: _Justified) -> _Decided | None:
@@ -174,7 +175,7 @@ class _Run:
         prepare = np.maximum(proposed, at_us)
         sizes = self._sizes(ViewPrepare(_SLOT, 0, value)).copy()
         sizes[_LEADER] = self._sizes(PrePrepare(_SLOT, 0, value))[_LEADER]
-        prepares = self._say(prepare, sizes)
+        prepares = self._broadcast(prepare, sizes)
         # A late hospital may have to commit before it can prepare: it then sends the two in
         # the other order, and their delays are exchanged.
         late = at_us >= proposed
@@ -185,13 +186,13 @@ class _Run:
             if (late & (earlier >= self.flat_coalition.threshold)).any():
                 return None
         commit = np.maximum(proposed, self._convinced(prepares).at_us)
-        commits = self._say(commit, self._sizes(ViewCommit(_SLOT, 0, value)))
+        commits = self._broadcast(commit, self._sizes(ViewCommit(_SLOT, 0, value)))
         return self._convinced(commits)
 
     def _convinced(self, heard: Times) -> _Decided:
         """The time at which each hospital has heard a quorum."""
         validators, threshold = self.flat_coalition.validators, self.flat_coalition.threshold
-        return _Decided(_nth(heard, validators, threshold), validators, threshold)
+        return _Decided(_nth_arrival_us(heard, validators, threshold), validators, threshold)
 
     # The network.
 
@@ -200,27 +201,27 @@ class _Run:
         trial, receivers = self._trial, self._count - 1
         block = uniform.block_of(receivers)
         latency = sampled(trial.network.latency)
-        blocks = [-(-receivers * said // block) for said in self._broadcasts()]
+        blocks = [-(-receivers * broadcasts // block) for broadcasts in self._count_broadcasts()]
         drawn = np.zeros((self._count, block * max(blocks)))
         for number, name in enumerate(self.flat_coalition.names):
             if not blocks[number]:
                 continue
-            generator, end = uniform.lane_stream(trial.seed, name), block * blocks[number]
+            rng, end = uniform.lane_stream(trial.seed, name), block * blocks[number]
             step = end if drawn_singly(latency) else block
             for start in range(0, end, step):
-                drawn[number, start : start + step] = draw(latency, generator, step)
+                drawn[number, start : start + step] = draw(latency, rng, step)
         return uniform.whole_us(drawn)
 
-    def _broadcasts(self) -> Sequence[int]:
+    def _count_broadcasts(self) -> Sequence[int]:
         """The number of broadcasts of each hospital."""
         trial, judged = self._trial, self._trial.mode == "judged"
-        said = [int(judged) + _VOTES[trial.protocol]] * self._count
-        said[_LEADER] += judged
+        counts = [int(judged) + _VOTES[trial.protocol]] * self._count
+        counts[_LEADER] += judged
         if trial.protocol == "authority":
-            said[self.flat_coalition.authority] += 1
-        return said
+            counts[self.flat_coalition.authority] += 1
+        return counts
 
-    def _say(self, sent: Times, sizes: npt.NDArray[np.int64]) -> Times:
+    def _broadcast(self, sent: Times, sizes: npt.NDArray[np.int64]) -> Times:
         """Let each hospital broadcast."""
         count, receivers, lanes = self._count, self._count - 1, self._lanes
         start = lanes[-1] * receivers
@@ -238,7 +239,7 @@ class _Run:
         self._waves.append(_Wave(sent, heard, sizes))
         return heard
 
-    def _say_alone(self, number: int, at_us: int, sizes: npt.NDArray[np.int64]) -> Times:
+    def _broadcast_alone(self, number: int, at_us: int, sizes: npt.NDArray[np.int64]) -> Times:
         """Let one hospital broadcast, and return the times of arrival: int64[n]."""
         sent = np.full(self._count, NEVER)
         sent[number] = at_us
@@ -339,7 +340,7 @@ class _Run:
         return last
 
 
-def _nth(heard: Times, who: Numbers, needed: int) -> Times:
+def _nth_arrival_us(heard: Times, who: Numbers, needed: int) -> Times:
     """The time at which each hospital has heard this many of some senders: int64[n]."""
     ordered: Times = np.partition(heard[who].T, needed - 1, axis=1)
     return ordered[:, needed - 1]

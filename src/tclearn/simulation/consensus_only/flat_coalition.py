@@ -51,7 +51,7 @@ def _flat(
 ) -> FlatCoalition | None:
     counted = set(quorum_set.validators)
     numbers = [number for number, name in enumerate(names) if name in counted]
-    # Sizes are told by the length of a name, so that it has to have as many bytes.
+    # Sizes are computed from the length of a name, so each character must be one byte.
     unfit = any(not name.isascii() or hospital_of(name) != name for name in names)
     satisfiable = 1 <= quorum_set.threshold <= len(numbers)
     if unfit or not satisfiable or len(counted) < quorum_set.entry_count:

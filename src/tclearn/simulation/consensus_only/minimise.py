@@ -50,8 +50,8 @@ def minimise(trial: Trial, which: Property) -> Minimal:
     if not runs.violates(trial):
         raise SimulationError(f"expected a trial that violates {which.value}, found none")
     trial = shrink(trial, _fewer_slots, runs.violates)
-    faults = ddmin(trial.faults, lambda kept: runs.violates(replace(trial, faults=kept)))
-    small = shrink(replace(trial, faults=faults), _smaller, runs.violates)
+    faults = ddmin(trial.faults, lambda subset: runs.violates(replace(trial, faults=subset)))
+    small = shrink(replace(trial, faults=faults), _smaller_trials, runs.violates)
     trace, outcome = trace_lines(small)
     return Minimal(small, outcome, trace, command(small), runs.count)
 
@@ -62,8 +62,8 @@ def trace_lines(trial: Trial) -> tuple[tuple[str, ...], TrialOutcome]:
 
     def write(time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
         if len(lines) < TRACE_LINES_MAX:
-            said = " ".join(f"{name} {word}" for name, word in words.items())
-            lines.append(f"{time_us:>12} us  {instance:24} {event:11} {said}")
+            details = " ".join(f"{name} {word}" for name, word in words.items())
+            lines.append(f"{time_us:>12} us  {instance:24} {event:11} {details}")
 
     outcome = run_trial(trial, write)
     return tuple(lines), outcome
@@ -86,7 +86,7 @@ def _fewer_slots(trial: Trial) -> Iterator[Trial]:
     return (replace(trial, slots=slots) for slots in range(1, trial.slots))
 
 
-def _smaller(trial: Trial) -> Iterator[Trial]:
+def _smaller_trials(trial: Trial) -> Iterator[Trial]:
     """The trial with fewer slots, then without one or two hospitals.
 
     Two, because the bound of a majority depends on whether the number of hospitals is odd.
@@ -94,12 +94,12 @@ def _smaller(trial: Trial) -> Iterator[Trial]:
     yield from _fewer_slots(trial)
     for count in (1, 2):
         groups = combinations(trial.hospitals[::-1], count)
-        yield from filter(None, (_without(trial, group) for group in groups))
+        yield from filter(None, (_remove_hospitals(trial, group) for group in groups))
 
 
-def _without(trial: Trial, gone: Collection[NodeId]) -> Trial | None:
+def _remove_hospitals(trial: Trial, gone: Collection[NodeId]) -> Trial | None:
     """The trial without some hospitals, if no fault needs them and its rule fits the rest."""
-    rule = _rule_of(trial)
+    rule = _infer_rule(trial)
     rest = [each for each in trial.hospitals if each not in gone]
     named = any(
         getattr(fault, key, None) in gone
@@ -115,10 +115,10 @@ def _without(trial: Trial, gone: Collection[NodeId]) -> Trial | None:
                 tuple(each for each in group if hospital_of(each) not in gone)
                 for group in fault.groups
             )
-            kept = tuple(group for group in groups if group)
-            if len(kept) < 2:
+            nonempty = tuple(group for group in groups if group)
+            if len(nonempty) < 2:
                 return None
-            faults.append(fault.model_copy(update={"groups": kept}))
+            faults.append(fault.model_copy(update={"groups": nonempty}))
         elif isinstance(fault, Collude) and set(gone) & set(fault.hospitals):
             return None
         else:
@@ -126,7 +126,7 @@ def _without(trial: Trial, gone: Collection[NodeId]) -> Trial | None:
     return replace(trial, quorum_sets=dict.fromkeys(rest, rule(rest)), faults=tuple(faults))
 
 
-def _rule_of(trial: Trial) -> Callable[[Sequence[NodeId]], QuorumSet] | None:
+def _infer_rule(trial: Trial) -> Callable[[Sequence[NodeId]], QuorumSet] | None:
     declared = set(trial.quorum_sets.values())
     for rule in (two_thirds_of, majority_of):
         if declared == {rule(trial.hospitals)}:

@@ -21,13 +21,13 @@ _KEPT = 4
 
 
 @lru_cache(maxsize=_KEPT)
-def _compiled(quorum_sets: tuple[tuple[NodeId, QuorumSet], ...]) -> Trust:
+def _compile(quorum_sets: tuple[tuple[NodeId, QuorumSet], ...]) -> Trust:
     return Trust(dict(quorum_sets))
 
 
 def trust_of(quorum_sets: QuorumSets) -> Trust:
     """The compiled quorum sets, shared by all nodes and by the replications of a cell."""
-    return _compiled(tuple(sorted(quorum_sets.items(), key=lambda item: item[0])))
+    return _compile(tuple(sorted(quorum_sets.items(), key=lambda item: item[0])))
 
 
 def counted_sets(trial: Trial) -> QuorumSets:

@@ -96,17 +96,17 @@ class TrialContext:
 
     def leader(self, slot: int) -> NodeId:
         """The leader of a slot."""
-        found = self._leaders.get(slot)
-        if found is None:
-            found = self._leaders[slot] = leader_of(slot, self._nodes)
-        return found
+        leader = self._leaders.get(slot)
+        if leader is None:
+            leader = self._leaders[slot] = leader_of(slot, self._nodes)
+        return leader
 
     def values(self, slot: int) -> SlotValues:
         """The values of a slot."""
-        found = self._values.get(slot)
-        if found is None:
-            found = self._values[slot] = values_of(slot)
-        return found
+        values = self._values.get(slot)
+        if values is None:
+            values = self._values[slot] = values_of(slot)
+        return values
 
     def parcel(self, signed: Signed, supporting: Sequence[Signed], *, waiting: bool) -> Parcel:
         """The message that carries a statement and those that support it."""
@@ -132,7 +132,7 @@ def _entries(
 
 
 class TrialPayload(MemoryPayload):
-    """The payload of one instance of a trial. Satisfies `runtime.payload.Payload`."""
+    """The payload of one instance of a trial. Satisfies `engine.payload.Payload`."""
 
     def __init__(self, instance: str, shared: TrialContext) -> None:
         self.decisions: list[Decision] = []
@@ -142,7 +142,7 @@ class TrialPayload(MemoryPayload):
         self._shared = shared
         self._slot = 0
         self._opened_us = 0
-        self._said: dict[tuple[object, ...], Statement] = {}
+        self._own_statements: dict[tuple[object, ...], Statement] = {}
         self._proposed: dict[Signed, None] = {}
         self._evidence = Evidence(shared.trial.protocol) if shared.helps else None
         self._heard: list[Sequence[Receive]] = []
@@ -157,7 +157,7 @@ class TrialPayload(MemoryPayload):
             return Finished(slot, helps=True)
         if slot != self._slot:
             self._extract_evidence()
-            self._slot, self._said = slot, {}
+            self._slot, self._own_statements = slot, {}
             self._proposed = {}
         self._opened_us, self._known = shared.now_us, 0
         previous = self.decisions[-1].value if self.decisions else CHAIN_ID
@@ -184,14 +184,14 @@ class TrialPayload(MemoryPayload):
             first = shared.trial.hospitals.index(self._node) % 2
             return self._justified(first), self._justified(1 - first)
         if shared.trial.mode == "bare":
-            told = self._justified(shared.faces.of(slot, self._instance))
+            justified = self._justified(shared.faces.of(slot, self._instance))
             if not shared.faces.two(slot):
-                return (told,)
-            return told, Wait(shared.trial.waits.proposal_us, _SECOND_VALUE, slot)
+                return (justified,)
+            return justified, Wait(shared.trial.waits.proposal_us, _SECOND_VALUE, slot)
         if leader != self._node:
             return ()
-        made = proposal_of(slot, int(self._instance != leader))
-        return (Propose(slot, made.candidate, made.accepted, made.rejected),)
+        proposal = proposal_of(slot, int(self._instance != leader))
+        return (Propose(slot, proposal.candidate, proposal.accepted, proposal.rejected),)
 
     def _justified(self, face: int) -> Justified:
         values = self._shared.values(self._slot)
@@ -204,8 +204,8 @@ class TrialPayload(MemoryPayload):
     def record(self, statement: Statement) -> None:
         """Keep a statement of the node."""
         kind, shared = sort_of(statement), self._shared
-        self._said.pop(kind, None)  # the order is that of signing
-        self._said[kind] = statement
+        self._own_statements.pop(kind, None)  # the order is that of signing
+        self._own_statements[kind] = statement
         event, _ = shared.entry((self._node, statement))
         if self._evidence is not None and type(statement) is not Proposal:  # which decides nothing
             self._heard.append((event,))
@@ -213,7 +213,7 @@ class TrialPayload(MemoryPayload):
 
     def said(self) -> Sequence[Statement]:
         """The newest statement of each kind that this node signed in the open slot."""
-        return tuple(self._said.values())
+        return tuple(self._own_statements.values())
 
     def wrap(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Parcel:
         """The message that carries a statement."""
@@ -268,8 +268,8 @@ class TrialPayload(MemoryPayload):
     def describe(self, message: Message) -> Mapping[str, Word]:
         """The fields of the trace line for a delivery."""
         if isinstance(message, Parcel):
-            said = ", ".join(f"{each.sender} {kind_of(each.statement)}" for each in message.events)
-            return {"kind": said, "slot": message.slot}
+            kinds = ", ".join(f"{each.sender} {kind_of(each.statement)}" for each in message.events)
+            return {"kind": kinds, "slot": message.slot}
         return {"kind": type(message).__name__.lower()}
 
     # Judging
@@ -286,13 +286,19 @@ class TrialPayload(MemoryPayload):
     def serve(self, request: SyncRequest) -> tuple[Cost, Missed | None]:
         """Answer with certificates, and with this node's statements of the open slot."""
         self._extract_evidence()
-        found = tuple(self._certificates(request.open_slot)) if request.everything else ()
+        certificates = tuple(self._certificates(request.open_slot)) if request.everything else ()
         reached = len(self.decisions) + 1
-        said = self._said.values() if reached == self._slot else ()
-        known = (*self._proposed, *((self._node, each) for each in said))
-        parcels = tuple(self._shared.parcel(each, (), waiting=False) for each in known)
-        size = sum(self._shared.entry(each)[1] for one in found for each in one.statements)
-        return NO_COST, Missed(reached, found, parcels, size + sum(p.size_bytes for p in parcels))
+        own = self._own_statements.values() if reached == self._slot else ()
+        statements = (*self._proposed, *((self._node, each) for each in own))
+        parcels = tuple(self._shared.parcel(each, (), waiting=False) for each in statements)
+        size = sum(
+            self._shared.entry(each)[1]
+            for certificate in certificates
+            for each in certificate.statements
+        )
+        return NO_COST, Missed(
+            reached, certificates, parcels, size + sum(p.size_bytes for p in parcels)
+        )
 
     def _certificates(self, first: int) -> Iterator[Certificate]:
         if self._evidence is not None:

@@ -27,9 +27,9 @@ def phases_of(trial: Trial) -> tuple[str, ...]:
     Raises:
         OwnCodeError: The user's code went wrong.
     """
-    known = protocol_kind(trial.protocol).phases
-    if known:
-        return known
+    declared = protocol_kind(trial.protocol).phases
+    if declared:
+        return declared
     heard: dict[str, None] = {}
 
     def hear(_: int, event: str, __: str, words: Mapping[str, Word]) -> None:

@@ -35,7 +35,6 @@ class Violation:
     """A property that does not hold."""
 
     property: Property
-    """The property."""
     reason: str
     """One sentence."""
 

@@ -25,15 +25,15 @@ class Relays:
 
     def bits(self, events: Sequence[Receive]) -> tuple[int, ...]:
         """The bit of each input; none if the agreement has to see any of them."""
-        found = []
+        bits = []
         for event in events:
-            known = self._bits.get(id(event))
-            if known is None:
+            entry = self._bits.get(id(event))
+            if entry is None:
                 if not isinstance(event.statement, Judging):
                     return ()
-                known = self._enter(event)
-            found.append(known[0])
-        return tuple(found)
+                entry = self._enter(event)
+            bits.append(entry[0])
+        return tuple(bits)
 
     def _enter(self, event: Receive) -> tuple[int, Receive]:
         if isinstance(event.statement, Verdict):

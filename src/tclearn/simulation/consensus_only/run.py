@@ -89,8 +89,8 @@ def _run(trial: Trial, hear: Hear | None, clock: Clock) -> TrialOutcome:
     # A hospital that the liars can block need not decide, but any decision of it must agree.
     watched = plan.correct if plan.lying or plan.adversary else plan.awaited
     checker = Checker(plan.honest, plan.awaited, watched, alone, trial.slots, clock.stop)
-    adversary = _adversary(trial, plan, clock, checker, trust)
-    network, hosts = _hosts_of(trial, plan, clock, checker, hear)
+    adversary = _start_adversary(trial, plan, clock, checker, trust)
+    network, hosts = _start_hosts(trial, plan, clock, checker, hear)
     if adversary is not None:
         for host, _ in hosts:
             adversary.join(host)
@@ -107,7 +107,7 @@ def _run(trial: Trial, hear: Hear | None, clock: Clock) -> TrialOutcome:
     return TrialOutcome(
         findings if plan.correct else dict.fromkeys(findings, NOBODY),
         {instance: tuple(decided) for instance, decided in decisions.items()},
-        _latencies(trial, [decisions[each] for each in decisions if each in plan.correct]),
+        _measure_latencies(trial, [decisions[each] for each in decisions if each in plan.correct]),
         total.message_count,
         total.size_bytes,
         total.lost_count,
@@ -115,12 +115,12 @@ def _run(trial: Trial, hear: Hear | None, clock: Clock) -> TrialOutcome:
         clock.now_us,
         plan.faulty | held,
         plan.lying | held,
-        _culprits(trial, checker, plan.lying | held),
-        tuple((fork, _fork_finding(trial, checker, fork)) for fork in checker.forks),
+        _find_culprits(trial, checker, plan.lying | held),
+        tuple((fork, _analyse_fork(trial, checker, fork)) for fork in checker.forks),
     )
 
 
-def _adversary(
+def _start_adversary(
     trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, trust: Trust
 ) -> OwnAdversary | None:
     """The user's adversary, which starts before all hosts; None if there is none."""
@@ -136,12 +136,12 @@ def _adversary(
         correct = frozenset(each for each in plan.correct if hospital_of(each) not in held)
         checker.wait_for(awaited_instances(correct, counted_sets(trial)), correct)
 
-    found = OwnAdversary(*plan.adversary, trust, trial.seed, clock, changed)
-    clock.call(0, found.start)
-    return found
+    adversary = OwnAdversary(*plan.adversary, trust, trial.seed, clock, changed)
+    clock.call(0, adversary.start)
+    return adversary
 
 
-def _hosts_of(
+def _start_hosts(
     trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, hear: Hear | None
 ) -> tuple[Network, list[tuple[Host, TrialPayload]]]:
     """Make every host; each starts at time 0."""
@@ -157,18 +157,20 @@ def _hosts_of(
     for config in plan.configs:
         payload = TrialPayload(config.instance, shared)
         own = None if config.interposer is None else config.interposer.trusts
-        noted = partial(checker.justified, config.instance)
+        on_justified = partial(checker.justified, config.instance)
         node = NodeId(hospital_of(config.instance))
         host = Host(
-            config, context, payload, partial(node_of, trial, shared.trust, node, own, noted)
+            config, context, payload, partial(node_of, trial, shared.trust, node, own, on_justified)
         )
         host.join()
         hosts.append((host, payload))
     return network, hosts
 
 
-def _latencies(trial: Trial, watched: Sequence[Sequence[Decision]]) -> tuple[SlotLatency, ...]:
-    found: list[SlotLatency] = []
+def _measure_latencies(
+    trial: Trial, watched: Sequence[Sequence[Decision]]
+) -> tuple[SlotLatency, ...]:
+    latencies: list[SlotLatency] = []
     for index in range(trial.slots):
         decided = [decisions[index] for decisions in watched if len(decisions) > index]
         if not decided:
@@ -176,27 +178,29 @@ def _latencies(trial: Trial, watched: Sequence[Sequence[Decision]]) -> tuple[Slo
         start = min(each.opened_us for each in decided)
         times = [each.time_us - start for each in decided]
         last = max(times) if len(decided) == len(watched) else None
-        found.append(SlotLatency(index + 1, min(times), last))
-    return tuple(found)
+        latencies.append(SlotLatency(index + 1, min(times), last))
+    return tuple(latencies)
 
 
-def _culprits(trial: Trial, checker: Checker, lying: frozenset[NodeId]) -> frozenset[NodeId]:
+def _find_culprits(trial: Trial, checker: Checker, lying: frozenset[NodeId]) -> frozenset[NodeId]:
     """The hospitals that contradicted themselves; the checker has found the honest ones."""
-    found, rule = set(checker.inconsistent), protocol_kind(trial.protocol).contradicts
+    culprits, rule = set(checker.inconsistent), protocol_kind(trial.protocol).contradicts
     for slot in sorted(checker.said_by) if lying else ():
-        said = by_hospital(checker.said_by[slot])
-        signed = [(node, each) for node in sorted(lying) for each in said.get(node, ())]
-        found.update(convict(signed, rule))
-    return frozenset(found)
+        by_node = by_hospital(checker.said_by[slot])
+        signed = [(node, each) for node in sorted(lying) for each in by_node.get(node, ())]
+        culprits.update(convict(signed, rule))
+    return frozenset(culprits)
 
 
-def _fork_finding(trial: Trial, checker: Checker, fork: Fork) -> ForkFinding | None:
+def _analyse_fork(trial: Trial, checker: Checker, fork: Fork) -> ForkFinding | None:
     """The hospitals that two certificates of one slot convict, given all its statements."""
-    said = by_hospital(checker.said_by.get(fork.slot, {}))
-    transcript = [(node, each) for node, statements in sorted(said.items()) for each in statements]
+    by_node = by_hospital(checker.said_by.get(fork.slot, {}))
+    transcript = [
+        (node, each) for node, statements in sorted(by_node.items()) for each in statements
+    ]
     sets, rule = counted_sets(trial), protocol_kind(trial.protocol).contradicts
-    for first in statements_for(fork.first, trial.protocol, said, fork.slot):
-        for second in statements_for(fork.second, trial.protocol, said, fork.slot):
+    for first in statements_for(fork.first, trial.protocol, by_node, fork.slot):
+        for second in statements_for(fork.second, trial.protocol, by_node, fork.slot):
             try:
                 return fork_culprits(first, second, sets, transcript, rule)
             except CertificateError:

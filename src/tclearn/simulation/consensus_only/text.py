@@ -30,25 +30,25 @@ def to_text(trial: Trial) -> str:
     for node in trial.hospitals:
         first = shared.setdefault(trial.quorum_sets[node], node)
         sets.setdefault(first, []).append(node)
-    said: dict[str, Any] = {
+    document: dict[str, Any] = {
         "quorum_sets": [
-            {"of": nodes, **_set_value(trial.quorum_sets[NodeId(first)])}
+            {"of": nodes, **_write_quorum_set(trial.quorum_sets[NodeId(first)])}
             for first, nodes in sets.items()
         ]
     }
     for key in _PLAIN:
         if getattr(trial, key) != getattr(plain, key):
-            said[key] = getattr(trial, key)
+            document[key] = getattr(trial, key)
     if trial.network != plain.network:
-        said["network"] = trial.network.model_dump(mode="json", exclude_defaults=True)
+        document["network"] = trial.network.model_dump(mode="json", exclude_defaults=True)
     if trial.faults:
-        said["faults"] = [
+        document["faults"] = [
             each.model_dump(mode="json", exclude_defaults=True) for each in trial.faults
         ]
     for key in ("waits", "verdicts"):
         if getattr(trial, key) != getattr(plain, key):
-            said[key] = asdict(getattr(trial, key))
-    return json.dumps(said, separators=(",", ":"))
+            document[key] = asdict(getattr(trial, key))
+    return json.dumps(document, separators=(",", ":"))
 
 
 def from_text(text: str) -> Trial:
@@ -58,25 +58,25 @@ def from_text(text: str) -> Trial:
         ScenarioError: The text is not a trial, and why.
     """
     try:
-        said = json.loads(text)
-        trial = _read(said)
+        document = json.loads(text)
+        trial = _read(document)
     except (ValueError, TypeError, KeyError, QuorumSetError) as error:
         raise ScenarioError(f"expected a trial, found {text[:60]!r}: {error}") from None
-    known = trial.protocol in PROTOCOLS or is_own(trial.protocol)
-    if not known or trial.mode not in ("bare", "judged"):
+    is_protocol = trial.protocol in PROTOCOLS or is_own(trial.protocol)
+    if not is_protocol or trial.mode not in ("bare", "judged"):
         raise ScenarioError(f"expected a protocol of {', '.join(PROTOCOLS)} and a mode")
     return trial
 
 
-def _read(said: Mapping[str, Any]) -> Trial:
+def _read(document: Mapping[str, Any]) -> Trial:
     sets: dict[NodeId, QuorumSet] = {}
-    for each in said["quorum_sets"]:
-        found = {key: value for key, value in each.items() if key != "of"}
-        quorum_set = _quorum_set(QuorumSetSection.model_validate(found))
+    for each in document["quorum_sets"]:
+        section = {key: value for key, value in each.items() if key != "of"}
+        quorum_set = _read_quorum_set(QuorumSetSection.model_validate(section))
         check_sane(quorum_set)
         sets |= {NodeId(str(node)): quorum_set for node in each["of"]}
     trial = Trial(sets)
-    plain = {key: said[key] for key in said if key in _PLAIN}
+    plain = {key: document[key] for key in document if key in _PLAIN}
     for key, value in plain.items():
         expected = str if key == "authority" else type(getattr(trial, key))
         if type(value) is not expected:
@@ -84,10 +84,10 @@ def _read(said: Mapping[str, Any]) -> Trial:
     return replace(
         trial,
         **plain,
-        network=NetworkSection.model_validate(said.get("network", {})),
-        faults=_FAULTS.validate_python(said.get("faults", ())),
-        waits=Waits(**said.get("waits", {})),
-        verdicts=Verdicts(**said.get("verdicts", {})),
+        network=NetworkSection.model_validate(document.get("network", {})),
+        faults=_FAULTS.validate_python(document.get("faults", ())),
+        waits=Waits(**document.get("waits", {})),
+        verdicts=Verdicts(**document.get("verdicts", {})),
     )
 
 
@@ -105,17 +105,17 @@ _PLAIN = (
 """The fields that the text contains unchanged."""
 
 
-def _set_value(quorum_set: QuorumSet) -> dict[str, Any]:
+def _write_quorum_set(quorum_set: QuorumSet) -> dict[str, Any]:
     value: dict[str, Any] = {"threshold": quorum_set.threshold}
     if quorum_set.validators:
         value["validators"] = list(quorum_set.validators)
     if quorum_set.inner_sets:
-        value["inner_sets"] = [_set_value(each) for each in quorum_set.inner_sets]
+        value["inner_sets"] = [_write_quorum_set(each) for each in quorum_set.inner_sets]
     return value
 
 
-def _quorum_set(section: QuorumSetSection) -> QuorumSet:
-    inner = tuple(_quorum_set(each) for each in section.inner_sets)
+def _read_quorum_set(section: QuorumSetSection) -> QuorumSet:
+    inner = tuple(_read_quorum_set(each) for each in section.inner_sets)
     return QuorumSet(section.threshold, section.validators, inner)
 
 

@@ -89,13 +89,15 @@ class Trial:
     signature_bytes: int = 3309
     """The size of a signature; by default that of ML-DSA-65."""
     uniform: bool = True
-    """Whether `UniformNetwork` may be used; it draws other random numbers than the plain network.
+    """Whether `UniformNetwork` may be used; it draws other random numbers than `RoutedNetwork`.
     """
 
     def __post_init__(self) -> None:
         if not 1 <= len(self.quorum_sets) <= HOSPITALS_MAX:
-            found = len(self.quorum_sets)
-            raise SimulationError(f"expected 1 to {HOSPITALS_MAX} hospitals, found {found}")
+            hospital_count = len(self.quorum_sets)
+            raise SimulationError(
+                f"expected 1 to {HOSPITALS_MAX} hospitals, found {hospital_count}"
+            )
         if not 1 <= self.slots <= SLOTS_MAX:
             raise SimulationError(f"expected 1 to {SLOTS_MAX} slots, found {self.slots}")
 

@@ -1,1 +1,1 @@
-"""The one runtime: hosts of consensus nodes in simulated time, over one network."""
+"""The engine of runs and trials: hosts of consensus nodes in simulated time, over one network."""

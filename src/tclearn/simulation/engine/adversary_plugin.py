@@ -67,9 +67,9 @@ def adversary_in(faults: Sequence[Fault]) -> tuple[Own, tuple[OwnLie, ...]] | No
     Raises:
         OwnCodeError: A file may not run, cannot be run, or has neither an adversary nor a lie.
     """
-    made = ((own(fault.file, *LIARS), fault) for fault in faults if isinstance(fault, OwnLie))
-    found = [(each, fault) for each, fault in made if isinstance(each.made, type)]
-    return (found[0][0], tuple(fault for _, fault in found)) if found else None
+    plugins = ((own(fault.file, *LIARS), fault) for fault in faults if isinstance(fault, OwnLie))
+    stateful = [(each, fault) for each, fault in plugins if isinstance(each.made, type)]
+    return (stateful[0][0], tuple(fault for _, fault in stateful)) if stateful else None
 
 
 class OwnAdversary:
@@ -96,8 +96,8 @@ class OwnAdversary:
         self._events: deque[Event] = deque()
         self._busy = False
         hospitals = tuple(sorted(trust.nodes, key=natural))
-        chance = Random(stream_seed(seed, "own-adversary"))  # noqa: S311 (it is to repeat itself)
-        coalition = CoalitionView(hospitals, tuple(named), trust, chance)
+        rng = Random(stream_seed(seed, "own-adversary"))  # noqa: S311 (must be reproducible)
+        coalition = CoalitionView(hospitals, tuple(named), trust, rng)
         self._own = adversary.calling(
             lambda: adversary.made(coalition), "during construction", STEP_SECONDS_MAX
         )
@@ -108,20 +108,20 @@ class OwnAdversary:
 
     def start(self) -> None:
         """Send the adversary its first event."""
-        self._tell(Start(self._clock.now_us))
+        self._report(Start(self._clock.now_us))
 
     def heard(self, instance: str, event: Input) -> None:
         """Report an input of a corrupted hospital's node."""
         if isinstance(event, Receive):
             hospital = NodeId(hospital_of(instance))
-            self._tell(Heard(self._clock.now_us, hospital, event.sender, event.statement))
+            self._report(Heard(self._clock.now_us, hospital, event.sender, event.statement))
 
     def speaks(self, instance: str, statement: Statement, values: Sequence[Digest]) -> None:
         """Report a statement that a corrupted hospital's node wants to broadcast."""
         hospital = NodeId(hospital_of(instance))
-        self._tell(Speaks(self._clock.now_us, hospital, statement, tuple(values)))
+        self._report(Speaks(self._clock.now_us, hospital, statement, tuple(values)))
 
-    def _tell(self, event: Event) -> None:
+    def _report(self, event: Event) -> None:
         """Give the adversary an event; events that its moves cause come after all these moves."""
         self._events.append(event)
         if self._busy:
@@ -131,7 +131,7 @@ class OwnAdversary:
             while self._events:
                 following = self._events.popleft()
                 where = f"given {type(following).__name__}"
-                for move in self._moves(following, where):
+                for move in self._collect_moves(following, where):
                     count += 1
                     if count > MOVES_MAX:
                         self._file.refuse(f"at most {MOVES_MAX} moves at once", "more")
@@ -139,12 +139,12 @@ class OwnAdversary:
         finally:
             self._busy = False
 
-    def _moves(self, event: Event, where: str) -> Sequence[Any]:
+    def _collect_moves(self, event: Event, where: str) -> Sequence[Any]:
         adversary = self._own
-        found: list[Any] = self._file.calling(
+        moves: list[Any] = self._file.calling(
             lambda: list(adversary.step(event) or ()), where, STEP_SECONDS_MAX
         )
-        return found
+        return moves
 
     def _carry_out(self, move: Any, where: str) -> None:
         def refuse(sentence: str) -> Never:
@@ -191,4 +191,4 @@ class OwnAdversary:
         self._changed(hospital, slot, held)
 
     def _wake(self, name: str) -> None:
-        self._tell(Woken(self._clock.now_us, name))
+        self._report(Woken(self._clock.now_us, name))

@@ -71,7 +71,7 @@ class Broadcaster:
             self._lie(self._interposer, statement, supporting, again=again)
         elif (message := self._payload.wrap(statement, supporting, again=again)) is not None:
             if self._context.hear is not None:
-                self._note(statement, message)
+                self._trace_send(statement, message)
             if again or not self._payload.signing:
                 self.post(self.peers, message)
             else:
@@ -110,17 +110,17 @@ class Broadcaster:
         if message is None:
             return
         outgoing = interposer.outgoing_to(self.peers, statement, self._payload.values())
-        made: dict[Statement, Message | None] = {statement: message}
+        signed: dict[Statement, Message | None] = {statement: message}
         sent: list[tuple[tuple[str, ...], Message]] = []
-        for said, neighbours in groupby(zip(self.peers, outgoing, strict=True), itemgetter(1)):
-            if said is None:
+        for version, neighbours in groupby(zip(self.peers, outgoing, strict=True), itemgetter(1)):
+            if version is None:
                 continue
-            if said not in made:
-                made[said] = self._payload.lie(said, supporting, again=again)
-            if (told := made[said]) is not None:
-                sent.append((tuple(map(itemgetter(0), neighbours)), told))
+            if version not in signed:
+                signed[version] = self._payload.lie(version, supporting, again=again)
+            if (wrapped := signed[version]) is not None:
+                sent.append((tuple(map(itemgetter(0), neighbours)), wrapped))
         if self._context.hear is not None:
-            self._note(statement, message)
+            self._trace_send(statement, message)
         cost = NO_COST if again else self._payload.signing
         self._processor.after(cost, self._send_each, sent)
 
@@ -128,7 +128,7 @@ class Broadcaster:
         for receivers, message in sent:
             self.post(receivers, message)
 
-    def _note(self, statement: Statement, message: Message) -> None:
+    def _trace_send(self, statement: Statement, message: Message) -> None:
         if self._context.hear is not None:
             words: dict[str, Word] = {
                 "kind": kind_of(statement),

@@ -1,4 +1,4 @@
-"""The directory of one run: made once, never over another run, readable by the audit alone.
+"""The directory of one run: created once, never over another run, readable by the audit alone.
 
     run.json  scenario.yaml  inputs/  ledger/<instance>/  blobs/  trace.jsonl  metrics/*.csv
 
@@ -47,7 +47,7 @@ class RunStore(Protocol):
         """The models and proofs that ledgers name."""
         ...
 
-    def seal(self, key: bytes) -> None:
+    def encrypt(self, key: bytes) -> None:
         """Encrypt models and proofs with this key."""
         ...
 
@@ -86,7 +86,7 @@ class MemoryRun:
         """Proofs of misconduct."""
         self._stores: dict[str, MemoryLedger] = {}
 
-    def seal(self, key: bytes) -> None:
+    def encrypt(self, key: bytes) -> None:
         """Encrypt nothing: no other party reads this memory."""
 
     def store(self, instance: str) -> MemoryLedger:
@@ -118,11 +118,8 @@ class RunDirectory(ResultDirectory):
     def __init__(self, path: Path) -> None:
         super().__init__(path)
         self.trace = path / TRACE_FILE
-        """The trace."""
         self.blobs = path / BLOBS_FOLDER
-        """The models."""
         self.metrics = path / METRICS_FOLDER
-        """The tables."""
         self.evidence = path / EVIDENCE_FOLDER
         """Proofs of misconduct."""
 
@@ -135,7 +132,7 @@ class RunDirectory(ResultDirectory):
         """The models and proofs that ledgers name."""
         return BlobStore(self.blobs)
 
-    def seal(self, key: bytes) -> None:
+    def encrypt(self, key: bytes) -> None:
         """Encrypt all models and proofs with this key."""
         seal_store(self.blobs, key)
 

@@ -116,9 +116,9 @@ class NodeDriver:
         self.feed(
             Begin(opening.slot, opening.leader, opening.absent, opening.previous, opening.excluded)
         )
-        said = tuple(self._payload.said())
-        if said:
-            self.feed(Recall(said))
+        recorded = tuple(self._payload.said())
+        if recorded:
+            self.feed(Recall(recorded))
         if self.fresh:
             self.fresh = False
             for claimed in self._config.claimed:
@@ -168,15 +168,15 @@ class NodeDriver:
             self.note("externalize", slot=self.slot, value=short(value))
 
     def _validate(self, candidate: Digest) -> None:
-        found = self._payload.validate(candidate)
-        if found is None:
+        validation = self._payload.validate(candidate)
+        if validation is None:
             return
-        cost, answer = found
+        cost, answer = validation
         if self._config.interposer is not None:
             answer = self._config.interposer.judge(answer, self._leader)
-        self._processor.after(cost, self._validated, answer)
+        self._processor.after(cost, self._on_validated, answer)
 
-    def _validated(self, answer: Validated) -> None:
+    def _on_validated(self, answer: Validated) -> None:
         if answer.slot == self.slot:
             self.feed(answer)
             self._resume(self._payload.validated(answer))

@@ -101,7 +101,7 @@ class Host:
     def start(self) -> None:
         """Open the first slot."""
         self.payload.start()
-        self._next()
+        self._open_next_slot()
         self._settle()
 
     def restore(self, slot: int, due: Iterable[Due], *, decided: bool) -> None:
@@ -151,7 +151,7 @@ class Host:
         self.payload.start()
         driver.renew()
         self._sync.unanswered = True
-        self._next()
+        self._open_next_slot()
         driver.note("recover", height=driver.slot - 1)
         # A finished host asks too: its request shows the others that they lag.
         self._sync.ask(driver.slot)
@@ -176,9 +176,9 @@ class Host:
                 return
             driver.decided = None
             self._carry(effects)
-            self._next()
+            self._open_next_slot()
 
-    def _next(self) -> None:
+    def _open_next_slot(self) -> None:
         """Open the slot after the last one that is decided."""
         driver = self._driver
         driver.decided = None
@@ -243,11 +243,11 @@ class Host:
                     if not self._broadcaster.mute(message.slot or self._driver.slot):
                         self.processor.after(cost, self._broadcaster.post, receivers, message)
                 case Compute(cost=cost, key=key, slot=slot):
-                    self.processor.after(cost, self._due, key, slot)
+                    self.processor.after(cost, self._on_due, key, slot)
                 case Wait(delay_us=delay_us, key=key, slot=slot):
-                    self.processor.at(delay_us, self._due, key, slot)
+                    self.processor.at(delay_us, self._on_due, key, slot)
                 case Synced(slot=slot, moved=moved):
-                    self._synced(slot, moved=moved)
+                    self._on_synced(slot, moved=moved)
                 case Passed(message=message):
                     self._take("", message)
                 case Refused(node=node, reason=reason):
@@ -255,17 +255,17 @@ class Host:
                 case _:
                     self._driver.feed(effect)
 
-    def _synced(self, slot: int, *, moved: bool) -> None:
+    def _on_synced(self, slot: int, *, moved: bool) -> None:
         """Continue after the adopted decisions, and ask for the remaining ones."""
         self._sync.unanswered = False
         if moved:
-            self._next()
+            self._open_next_slot()
         if self._sync.compare(self._driver.slot, slot, is_open=self._driver.open) and moved:
             self._sync.ask(self._driver.slot)
 
     # Time
 
-    def _due(self, key: str, slot: int | None) -> None:
+    def _on_due(self, key: str, slot: int | None) -> None:
         if slot is None or slot >= self._driver.slot:
             self._resume(self.payload.due(key, slot))
 

@@ -34,10 +34,10 @@ class InstanceConfig:
 
     @cached_property
     def _by_hospital(self) -> Mapping[str, tuple[str, ...]]:
-        found: dict[str, tuple[str, ...]] = {}
+        grouped: dict[str, tuple[str, ...]] = {}
         for peer in self.peers:
-            found[hospital_of(peer)] = (*found.get(hospital_of(peer), ()), peer)
-        return found
+            grouped[hospital_of(peer)] = (*grouped.get(hospital_of(peer), ()), peer)
+        return grouped
 
     def is_down(self, now_us: int) -> bool:
         """Whether it crashed before this time and has not recovered."""
@@ -64,9 +64,9 @@ def configs_of(
     interposers: dict[str, Interposer] = {}
     faulty = {hospital for fault in faults for hospital in fault.subjects}
     for instance in (each for each in ordered if of[each] in faulty):
-        found = interposer_of(faults, instance, ordered, seed)
-        if found is not None:
-            interposers[instance] = found
+        interposer = interposer_of(faults, instance, ordered, seed)
+        if interposer is not None:
+            interposers[instance] = interposer
     claiming = {liar: each for liar, each in interposers.items() if each.slices is not None}
     crashes = [fault for fault in faults if isinstance(fault, Crash)]
     return tuple(
@@ -79,12 +79,12 @@ def configs_of(
                 (each.at_us, each.recover_us) for each in crashes if each.hospital == of[instance]
             ),
         )
-        for instance, peers in zip(ordered, _peers(ordered), strict=True)
+        for instance, peers in zip(ordered, _list_peers(ordered), strict=True)
     )
 
 
 @lru_cache(maxsize=4)  # the replications of a study have the same instances
-def _peers(instances: tuple[str, ...]) -> Sequence[tuple[str, ...]]:
+def _list_peers(instances: tuple[str, ...]) -> Sequence[tuple[str, ...]]:
     """The instances of other hospitals, for each instance."""
     of = {instance: hospital_of(instance) for instance in instances}
     return [tuple(peer for peer in instances if of[peer] != of[each]) for each in instances]

@@ -16,9 +16,7 @@ class Me:
     """A hospital's name, quorum sets and timeouts, as its protocol receives them."""
 
     name: NodeId
-    """Its name."""
     trust: Trust
-    """The quorum sets."""
     wait_us: int
     """The first timeout, in microseconds: `protocol.round_timeout`."""
     authority: NodeId | None = None

@@ -84,7 +84,6 @@ class Opening:
     """A slot opens."""
 
     slot: int
-    """Its number."""
     leader: NodeId
     """The only node whose proposal counts."""
     absent: Digest
@@ -169,7 +168,7 @@ class Refused:
     """A message was refused."""
 
     node: NodeId
-    """Its author."""
+    """The author of the message."""
     reason: str
     """One sentence."""
 

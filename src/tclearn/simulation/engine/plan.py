@@ -78,9 +78,9 @@ def plan_of(
     Raises:
         OwnCodeError: A user's adversary cannot be run.
     """
-    found = adversary_in(faults)
-    made, said = (None, ()) if found is None else found
-    faults = [fault for fault in faults if fault not in said]
+    adversary = adversary_in(faults)
+    plugin, adversary_faults = (None, ()) if adversary is None else adversary
+    faults = [fault for fault in faults if fault not in adversary_faults]
     correct = correct_instances(faults, instances)
     return RunPlan(
         configs=configs_of(faults, instances, seed),
@@ -91,6 +91,8 @@ def plan_of(
         correct=correct,
         awaited=awaited_instances(correct, quorum_sets),
         loses_messages=may_lose(network, faults),
-        adversary=None if made is None else (made, tuple(each.hospital for each in said)),
+        adversary=None
+        if plugin is None
+        else (plugin, tuple(each.hospital for each in adversary_faults)),
         settled_us=max([network.gst_us or 0, *(fault.settled_us for fault in faults)]),
     )

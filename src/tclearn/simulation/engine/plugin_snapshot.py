@@ -21,15 +21,15 @@ class OwnStates:
     def __init__(self) -> None:
         self._numbers = _Numbers()
 
-    def taken(self, state: object) -> bytes:
+    def save(self, state: object) -> bytes:
         """Take a snapshot; an object that cannot be pickled raises the error of `pickle`."""
         written = BytesIO()
         _Pickler(written, self._numbers).dump(state)
         return written.getvalue()
 
-    def put_back(self, taken: bytes) -> Any:
+    def restore(self, snapshot: bytes) -> Any:
         """Rebuild the state of a snapshot."""
-        return _Unpickler(BytesIO(taken), self._numbers.values_in_order).load()
+        return _Unpickler(BytesIO(snapshot), self._numbers.values_in_order).load()
 
 
 class _Numbers(dict[object, int]):
@@ -54,9 +54,9 @@ class _Pickler(pickle.Pickler):
 
 
 class _Unpickler(pickle.Unpickler):
-    def __init__(self, taken: BytesIO, values: list[object]) -> None:
+    def __init__(self, snapshot: BytesIO, values: list[object]) -> None:
         self._values = values
-        super().__init__(taken)
+        super().__init__(snapshot)
 
     def persistent_load(self, number: int) -> object:
         return self._values[number]

@@ -53,13 +53,13 @@ def keep_barrier(run: Path, ledgers: Path, barrier: Barrier) -> None:
         _remove_copy(copy)
         _copy(ledgers, copy)
         sizes = {str(path.relative_to(ledgers)): path.stat().st_size for path in _segments(ledgers)}
-        said = {
+        record = {
             "height": barrier.height,
             "time_us": barrier.time_us,
             "trace_bytes": barrier.trace_bytes,
             "segments": sizes,
         }
-        replace_file(run / BARRIER_FILE, json.dumps(said).encode())
+        replace_file(run / BARRIER_FILE, json.dumps(record).encode())
         for older in folder.iterdir():
             if older != copy:
                 _remove_copy(older)
@@ -79,12 +79,12 @@ def go_back(run: Path, ledgers: Path) -> Barrier:
             "or set a lower ledger.barrier_every"
         )
     try:
-        said = json.loads((run / BARRIER_FILE).read_bytes())
-        barrier = Barrier(int(said["height"]), int(said["time_us"]), int(said["trace_bytes"]))
-        sizes = {str(name): int(size) for name, size in said["segments"].items()}
+        record = json.loads((run / BARRIER_FILE).read_bytes())
+        barrier = Barrier(int(record["height"]), int(record["time_us"]), int(record["trace_bytes"]))
+        sizes = {str(name): int(size) for name, size in record["segments"].items()}
         copy = run / BARRIER_FOLDER / str(barrier.height)
-        found = {str(path.relative_to(ledgers)): path for path in _segments(ledgers)}
-        short = [n for n, size in sizes.items() if n not in found or _size(found[n]) < size]
+        paths = {str(path.relative_to(ledgers)): path for path in _segments(ledgers)}
+        short = [n for n, size in sizes.items() if n not in paths or _size(paths[n]) < size]
         if short or not copy.is_dir():
             what = f"{short[0]} is incomplete" if short else f"{copy} is missing"
             raise StoreError(f"{run} cannot be resumed: {what}")
@@ -92,8 +92,8 @@ def go_back(run: Path, ledgers: Path) -> Barrier:
             if str(path.relative_to(ledgers)) not in sizes:
                 path.unlink()
         for name, size in sizes.items():
-            if _size(found[name]) > size:
-                with found[name].open("r+b") as segment:
+            if _size(paths[name]) > size:
+                with paths[name].open("r+b") as segment:
                     segment.truncate(size)
         _copy(copy, ledgers)
     except OSError as error:

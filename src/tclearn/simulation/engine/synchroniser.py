@@ -47,7 +47,7 @@ class Inbox:
         taken = self._waiting.pop(slot, [])
         for older in [each for each in self._waiting if each < slot]:
             del self._waiting[older]
-        self._counts = Counter(sender for kept in self._waiting.values() for sender, _ in kept)
+        self._counts = Counter(sender for queued in self._waiting.values() for sender, _ in queued)
         return taken
 
     def clear(self) -> None:
@@ -110,10 +110,10 @@ class Synchroniser:
 
     def repeat(self, slot: int) -> None:
         """Retransmit the newest statements, or else ask; back off unless links lose messages."""
-        said = self._payload.said()
-        for statement in said:
+        statements = self._payload.said()
+        for statement in statements:
             self._broadcaster.repeat(statement)
-        if not said:
+        if not statements:
             self.ask(slot)
         self._pause_us *= 1 if self._loses_messages else 2
         self._timers.set(REPEAT, slot, self._pause_us)
@@ -137,9 +137,9 @@ class Synchroniser:
             if message.waiting:
                 self.send_decision(sender, message.slot, own_slot)
         elif message.slot is not None and is_open:
-            kept = self._inbox.keep(message.slot, sender, message)
+            queued = self._inbox.keep(message.slot, sender, message)
             self.ask_later(own_slot)
-            return kept
+            return queued
         return True
 
     def compare(self, own_slot: int, heard: int, *, is_open: bool) -> bool:

@@ -54,6 +54,6 @@ class Timers:
         self._expire(name, slot)
 
     def _wake(self, name: str, number: int) -> None:
-        found = self._running.get(name)
-        if found is not None and found[2] == number:
+        timer = self._running.get(name)
+        if timer is not None and timer[2] == number:
             self.ring(name)

@@ -47,7 +47,7 @@ class TraceWriter:
         """Simulated time of the last one."""
         try:
             if path is not None and kept_bytes is not None:
-                self._go_on(path, kept_bytes)
+                self._resume(path, kept_bytes)
             mode = "xb" if kept_bytes is None else "ab"
             self._file = Path(os.devnull).open("ab") if path is None else path.open(mode)  # noqa: SIM115 (closed by `close`)
         except OSError as error:
@@ -70,7 +70,7 @@ class TraceWriter:
         if self._hear is not None:
             self._hear(time_us, event, instance, words)
 
-    def _go_on(self, path: Path, kept_bytes: int) -> None:
+    def _resume(self, path: Path, kept_bytes: int) -> None:
         """Truncate the trace at a barrier, and hash the lines before it."""
         with path.open("r+b") as file:
             file.truncate(kept_bytes)
@@ -149,17 +149,17 @@ def words_of(statement: Statement) -> dict[str, Word]:
         case Vote():
             return {"value": short(statement.value)}
         case _:
-            return {"says": _in_short(statement_body(statement)[1:])}
+            return {"says": _abbreviate(statement_body(statement)[1:])}
 
 
-def _in_short(said: Value) -> str:
-    match said:
+def _abbreviate(value: Value) -> str:
+    match value:
         case bytes():
-            return short(Digest(said))
+            return short(Digest(value))
         case list():
-            return f"[{' '.join(map(_in_short, said))}]"
+            return f"[{' '.join(map(_abbreviate, value))}]"
         case _:
-            return str(said)
+            return str(value)
 
 
 def short(digest: Digest) -> str:

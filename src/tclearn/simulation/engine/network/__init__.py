@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Links", "Network", "Traffic", "links_of", "open_network"]
 
-_GRAPHS_KEPT = 4
+_GRAPH_CACHE_SIZE = 4
 """Graphs that are kept for the next replication of a study."""
 
 
@@ -79,15 +79,15 @@ def links_of(
 ) -> Links:
     """Resolve the network of a run: its graph, and the faults that the network carries out.
 
-    `uniform` allows `UniformNetwork`, which draws other random numbers than the plain network.
+    `uniform` allows `UniformNetwork`, which draws other random numbers than `RoutedNetwork`.
 
     Raises:
         ScenarioError: A file that the section names cannot be read.
         SimulationError: No graph of this kind was found.
     """
     disturbances = disturbances_of(faults)
-    plain = uniform and serves(section, disturbances)
-    graph = None if plain else _graph(section, hospitals, seed)
+    is_uniform = uniform and serves(section, disturbances)
+    graph = None if is_uniform else _resolve_graph(section, hospitals, seed)
     return Links(section, disturbances, graph, seed)
 
 
@@ -99,13 +99,13 @@ def open_network(clock: Clock, links: Links) -> Network:
     return RoutedNetwork(clock, links.graph, section, seed=seed, disturbances=disturbances)
 
 
-def _graph(section: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.Graph[str]":
+def _resolve_graph(section: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.Graph[str]":
     """The graph; a graph without randomness is built once."""
     if section.graph == "random-regular":
         return build(section, hospitals, seed)
-    return _kept_graph(section, tuple(hospitals))
+    return _cached_graph(section, tuple(hospitals))
 
 
-@lru_cache(maxsize=_GRAPHS_KEPT)
-def _kept_graph(section: NetworkSection, hospitals: tuple[str, ...]) -> "nx.Graph[str]":
+@lru_cache(maxsize=_GRAPH_CACHE_SIZE)
+def _cached_graph(section: NetworkSection, hospitals: tuple[str, ...]) -> "nx.Graph[str]":
     return build(section, hospitals, 0)

@@ -201,7 +201,7 @@ class FaultyChannel:
                 self._let_through(slot)
             if not self._passes(message, size_bytes, slot):
                 return
-        for delay_us in self._delays_us(size_bytes, slot):
+        for delay_us in self._draw_delays_us(size_bytes, slot):
             self._clock.call(delay_us, self._receive, self._sender, message)
 
     def traffic(self) -> Traffic:
@@ -236,23 +236,23 @@ class FaultyChannel:
         over = [each for each in self._waiting if each[0] < slot]
         self._waiting = [each for each in self._waiting if each[0] >= slot]
         for _, message, size_bytes, of_slot in over:
-            for delay_us in self._delays_us(size_bytes, of_slot):
+            for delay_us in self._draw_delays_us(size_bytes, of_slot):
                 self._clock.call(delay_us, self._receive, self._sender, message)
 
     # Time
 
-    def _delays_us(self, size_bytes: int, slot: int | None) -> list[int]:
+    def _draw_delays_us(self, size_bytes: int, slot: int | None) -> list[int]:
         """Draw the delays of the copies that arrive: none, one or two."""
         conditions, now_us = self._conditions, self._clock.now_us
         # A value is taken from a stream for each message, whatever becomes of it, so that one
-        # feature does not shift the chance of another.
+        # feature does not shift the random numbers of another.
         delay, more = next(conditions.delays), 0.0
         for factor, bandwidth in conditions.loads:
             more += size_bytes * factor / bandwidth
         if conditions.reordering and next(conditions.reordering_chances) < conditions.reordering:
             more += next(conditions.second_delays)
         early = next(conditions.delays_before) if now_us < conditions.gst_us else 0.0
-        departure_us = self._departure(now_us)
+        departure_us = self._draw_departure_us(now_us)
         if departure_us is None:
             return []
         extra_us = sum(extra for rounds, extra in conditions.extras if rounds.cover(slot))
@@ -263,7 +263,7 @@ class FaultyChannel:
             if departure_us < conditions.gst_us:
                 early = next(conditions.copy_delays_before)
             arrivals.append(self._arrival_us(departure_us, delay + more, early + more))
-        return [self._in_order(arrival_us + extra_us) - now_us for arrival_us in arrivals]
+        return [self._keep_order(arrival_us + extra_us) - now_us for arrival_us in arrivals]
 
     def _arrival_us(self, departure_us: int, delay_us: float, early_us: float) -> int:
         """Return the time of arrival; `early_us` is the delay that applies before GST."""
@@ -274,7 +274,7 @@ class FaultyChannel:
         # bounded as usual since, by GST + Delta: at the latest as if it had been sent at GST.
         return min(departure_us + at_least_one(early_us), gst_us + at_least_one(delay_us))
 
-    def _departure(self, now_us: int) -> int | None:
+    def _draw_departure_us(self, now_us: int) -> int | None:
         """Return the time of the first successful transmission, or None."""
         conditions = self._conditions
         time_us, retries, waited = now_us, 0, False
@@ -300,7 +300,7 @@ class FaultyChannel:
             else:
                 time_us, retries = later_us, retries + 1
 
-    def _in_order(self, arrival_us: int) -> int:
+    def _keep_order(self, arrival_us: int) -> int:
         """Return the time of arrival, later if the message may not overtake an earlier one."""
         if self._conditions.in_order:
             arrival_us = self._last_us = max(arrival_us, self._last_us)

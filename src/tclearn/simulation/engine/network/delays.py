@@ -71,29 +71,27 @@ def mean_us(latency: LinkLatency) -> int:
             return latency.mean_us
 
 
-def draw(
-    latency: LinkLatency, generator: np.random.Generator, count: int
-) -> npt.NDArray[np.float64]:
+def draw(latency: LinkLatency, rng: np.random.Generator, count: int) -> npt.NDArray[np.float64]:
     """Draw ``count`` delays: float64[count], microseconds, none negative."""
     match latency:
         case Constant(value_us=value):
             return np.full(count, float(value))
         case Uniform(low_us=low, high_us=high):
-            return generator.uniform(low, high, count)
+            return rng.uniform(low, high, count)
         case Normal(mean_us=mean, deviation_us=deviation):
-            return _truncated_normal(mean, deviation, generator, count)
+            return _draw_truncated_normal(mean, deviation, rng, count)
         case Lognormal(mean_us=mean, deviation_us=deviation):
             # The parameters of the logarithm that give the delay this mean and deviation.
             variance = log1p((deviation / mean) ** 2)
-            return generator.lognormal(log(mean) - variance / 2, sqrt(variance), count)
+            return rng.lognormal(log(mean) - variance / 2, sqrt(variance), count)
         case Gamma(mean_us=mean, deviation_us=deviation):
             if deviation == 0:
                 return np.full(count, float(mean))
-            return generator.gamma((mean / deviation) ** 2, deviation**2 / mean, count)
+            return rng.gamma((mean / deviation) ** 2, deviation**2 / mean, count)
         case Empirical():
-            return draw(sampled(latency), generator, count)
+            return draw(sampled(latency), rng, count)
         case Sample(delays=delays):
-            return delays[generator.integers(0, len(delays), count)]
+            return delays[rng.integers(0, len(delays), count)]
 
 
 def drawn_singly(latency: LinkLatency) -> bool:
@@ -101,30 +99,30 @@ def drawn_singly(latency: LinkLatency) -> bool:
     return not isinstance(latency, Normal)  # negative delays are drawn again after each block
 
 
-def _truncated_normal(
-    mean: float, deviation: float, generator: np.random.Generator, count: int
+def _draw_truncated_normal(
+    mean: float, deviation: float, rng: np.random.Generator, count: int
 ) -> npt.NDArray[np.float64]:
-    delays = generator.normal(mean, deviation, count)
+    delays = rng.normal(mean, deviation, count)
     for _ in range(_REDRAWS_MAX):
         negative = delays < 0
         if not negative.any():
             break
-        delays[negative] = generator.normal(mean, deviation, int(negative.sum()))
+        delays[negative] = rng.normal(mean, deviation, int(negative.sum()))
     return np.maximum(delays, 0.0)
 
 
 def delays_over(route: Sequence[LinkLatency], make: MakeGenerator) -> Iterator[float]:
     """Return the delays over a route, one message after the other, in microseconds."""
-    if constant := _constant(route):
+    if constant := _constant_delay(route):
         return repeat(constant[0])
-    return chain.from_iterable(block.tolist() for block in _blocks(route, make))
+    return chain.from_iterable(block.tolist() for block in _draw_blocks(route, make))
 
 
 def whole_delays_over(route: Sequence[LinkLatency], make: MakeGenerator) -> Iterator[int]:
     """Return the same delays as whole microseconds, each at least one."""
-    if constant := _constant(route):
+    if constant := _constant_delay(route):
         return repeat(at_least_one(constant[0]))
-    whole = (np.maximum(np.rint(block), 1.0) for block in _blocks(route, make))
+    whole = (np.maximum(np.rint(block), 1.0) for block in _draw_blocks(route, make))
     return chain.from_iterable(block.astype(np.int64).tolist() for block in whole)
 
 
@@ -135,27 +133,29 @@ def at_least_one(delay_us: float) -> int:
 
 def chances(make: MakeGenerator) -> Iterator[float]:
     """Return uniform random numbers in [0, 1)."""
-    return chain.from_iterable(_uniform_blocks(make))
+    return chain.from_iterable(_draw_uniform_blocks(make))
 
 
-def _uniform_blocks(make: MakeGenerator) -> Iterator[list[float]]:
-    generator, count = make(), _BLOCK_MIN
+def _draw_uniform_blocks(make: MakeGenerator) -> Iterator[list[float]]:
+    rng, count = make(), _BLOCK_MIN
     while True:
-        yield generator.random(count).tolist()
+        yield rng.random(count).tolist()
         count = min(2 * count, _BLOCK_MAX)
 
 
-def _constant(route: Sequence[LinkLatency]) -> tuple[float] | None:
+def _constant_delay(route: Sequence[LinkLatency]) -> tuple[float] | None:
     """Return the one delay of a route over which all delays are constant."""
     constants = [latency.value_us for latency in route if isinstance(latency, Constant)]
     return (float(sum(constants)),) if len(constants) == len(route) else None
 
 
-def _blocks(route: Sequence[LinkLatency], make: MakeGenerator) -> Iterator[npt.NDArray[np.float64]]:
-    generator, count = make(), _BLOCK_MIN
+def _draw_blocks(
+    route: Sequence[LinkLatency], make: MakeGenerator
+) -> Iterator[npt.NDArray[np.float64]]:
+    rng, count = make(), _BLOCK_MIN
     while True:
         delays = np.zeros(count)
         for latency in route:
-            delays += draw(latency, generator, count)
+            delays += draw(latency, rng, count)
         yield delays
         count = min(2 * count, _BLOCK_MAX)

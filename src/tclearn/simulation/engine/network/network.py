@@ -62,7 +62,7 @@ class RoutedNetwork(Generic[Message]):
         self._latency_before = sampled(before.latency) if before and before.latency else None
         self._receivers: dict[str, Receive[Message]] = {}
         self._channels: dict[tuple[str, str], Channel] = {}
-        self._fans: dict[str, tuple[tuple[str, ...], tuple[Channel, ...]]] = {}
+        self._broadcast_channels: dict[str, tuple[tuple[str, ...], tuple[Channel, ...]]] = {}
 
     def connect(self, instance: str, receive: Receive[Message]) -> None:
         """Let an instance (a hospital, or its twin at the same place) send and receive."""
@@ -101,13 +101,13 @@ class RoutedNetwork(Generic[Message]):
         Raises:
             SimulationError: An instance sends to itself, or one of them is not connected.
         """
-        known, channels = self._fans.get(sender, ((), ()))
-        if known is not receivers:
+        last_receivers, channels = self._broadcast_channels.get(sender, ((), ()))
+        if last_receivers is not receivers:
             channels = tuple(
                 self._channels.get((sender, receiver)) or self._open(sender, receiver)
                 for receiver in receivers
             )
-            self._fans[sender] = receivers, channels
+            self._broadcast_channels[sender] = receivers, channels
         for channel in channels:
             channel.send(message, size_bytes, slot)
 
@@ -193,11 +193,11 @@ class RoutedNetwork(Generic[Message]):
             holds=cuts_between([p for p in faults.partitions if not p.drop], sender, receiver),
             drops=cuts_between([p for p in faults.partitions if p.drop], sender, receiver),
             extras=extras_of(faults.delays, sender),
-            loss=_any_of(losses),
+            loss=_route_loss(losses),
             loss_chances=deciding("network/loss"),
             retransmit_us=section.retransmit_us,
             gst_us=section.gst_us or 0,
-            loss_before=_any_of(losses_before),
+            loss_before=_route_loss(losses_before),
             delays_before=over("network/before-gst", latencies_before),
             duplication=section.duplication_ppm / PPM,
             duplication_chances=deciding("network/duplication"),
@@ -210,7 +210,7 @@ class RoutedNetwork(Generic[Message]):
         )
 
 
-def _any_of(losses_ppm: Sequence[int]) -> float:
+def _route_loss(losses_ppm: Sequence[int]) -> float:
     """Return the probability that one of some links loses a message."""
     passing = 1.0
     for loss_ppm in losses_ppm:

@@ -64,7 +64,7 @@ class RoundFirewall:
 
 def cuts_between(partitions: Sequence[Partition], first: str, second: str) -> tuple[Cut, ...]:
     """Return when two instances are separated: in order, neither overlapping nor touching."""
-    return _merged(
+    return _merge(
         (partition.start_us, partition.heal_us)
         for partition in partitions
         if _separates(partition, first, second)
@@ -81,7 +81,7 @@ def _separates(partition: Partition, first: str, second: str) -> bool:
     return len(sides) == 2 and sides[0] != sides[1]
 
 
-def _merged(cuts: Iterable[Cut]) -> tuple[Cut, ...]:
+def _merge(cuts: Iterable[Cut]) -> tuple[Cut, ...]:
     merged: list[Cut] = []
     for start, heal in sorted(cuts, key=lambda cut: cut[0]):
         if merged and (merged[-1][1] is None or start <= merged[-1][1]):

@@ -65,7 +65,7 @@ def build(network: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.G
         "loss_ppm": network.loss_ppm,
         "bandwidth_bits_per_s": network.bandwidth_bits_per_s,
     }
-    edges = _edges(network, hospitals)
+    edges = _read_edges(network, hospitals)
     if edges is None:
         for first, second in _links(network, hospitals, seed):
             graph.add_edge(first, second, latency=latency_of(first, second), **common)
@@ -85,7 +85,7 @@ def build(network: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.G
     return graph
 
 
-def _edges(network: NetworkSection, hospitals: Sequence[str]) -> Sequence[Edge] | None:
+def _read_edges(network: NetworkSection, hospitals: Sequence[str]) -> Sequence[Edge] | None:
     """Return the listed edges, or those of a file, or None for a named graph."""
     if not isinstance(network.graph, str):
         return network.graph
@@ -129,10 +129,10 @@ def _links(network: NetworkSection, hospitals: Sequence[str], seed: int) -> list
         case "path":
             return path
         case _:
-            return _random_regular(network.degree or 0, hospitals, seed)
+            return _draw_random_regular(network.degree or 0, hospitals, seed)
 
 
-def _random_regular(degree: int, hospitals: Sequence[str], seed: int) -> list[Link]:
+def _draw_random_regular(degree: int, hospitals: Sequence[str], seed: int) -> list[Link]:
     import networkx as nx
 
     # Drawing a dense graph is slow; its complement is as random, and is drawn fast.
@@ -179,21 +179,21 @@ class Routes:
         if self._direct or self._costs[sender].get(receiver, 2 * self._least) < 2 * self._least:
             return ((sender, receiver),)
         if sender not in self._paths:
-            self._paths[sender] = _paths_from(sender, self._costs)
+            self._paths[sender] = _find_best_paths(sender, self._costs)
         path = self._paths[sender].get(receiver)
         if path is None:
             raise SimulationError(f"expected a path from '{sender}' to '{receiver}', found none")
         return tuple(pairwise(path))
 
 
-def _paths_from(sender: str, costs: dict[str, dict[str, int]]) -> dict[str, tuple[str, ...]]:
+def _find_best_paths(sender: str, costs: dict[str, dict[str, int]]) -> dict[str, tuple[str, ...]]:
     """Return the best path to every node: least cost, then least in the order of its names."""
     best: dict[str, tuple[int, tuple[str, ...]]] = {sender: (0, (sender,))}
     queue = [best[sender]]
     while queue:
-        cost, path = found = heappop(queue)
+        cost, path = nearest = heappop(queue)
         node = path[-1]
-        if found != best[node]:
+        if nearest != best[node]:
             continue  # a better path to this node came later
         for other, step in costs[node].items():
             candidate = (cost + step, (*path, other))

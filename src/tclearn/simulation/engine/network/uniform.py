@@ -1,9 +1,9 @@
 """A faster network for studies, without a channel for each pair.
 
-`runtime.network.network` gives each direction of each pair its own stream and state. A replication
+`RoutedNetwork` gives each direction of each pair its own stream and state. A replication
 sends only a few hundred messages, so opening channels would dominate its time. Here a sender has
 one stream for all receivers. This supports complete graphs with one latency, partitions, and loss
-without retransmission; everything else uses the plain network.
+without retransmission; everything else uses `RoutedNetwork`.
 
 With constant latencies the two give the same runs, event by event; with others, runs of the same
 distribution (`tests/simulation/engine/test_uniform_network.py`).
@@ -125,27 +125,27 @@ class UniformNetwork:
             lane = self._lanes[sender] = _Lane(self._latency, self._blocks, self._seed, sender)
         group = lane.group
         if group.receivers is not receivers or group.until_us <= self._clock.now_us:
-            group = lane.group = self._group(lane, sender, receivers)
+            group = lane.group = self._find_group(lane, sender, receivers)
         group.message_count += 1
         group.size_bytes += size_bytes
         delays = lane.delays(len(receivers))
         if self._loss or group.held_count:
-            self._clock.post(sender, message, *self._disturbed(lane, delays))
+            self._clock.post(sender, message, *self._apply_faults(lane, delays))
         elif group.targets:
-            kept = compress(delays, group.releases) if group.dropped_count else delays
-            self._clock.post(sender, message, group.targets, kept)
+            delivered = compress(delays, group.releases) if group.dropped_count else delays
+            self._clock.post(sender, message, group.targets, delivered)
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
         """Return the traffic so far, sorted by sender and receiver."""
-        found: dict[tuple[str, str], Traffic] = {}
+        by_pair: dict[tuple[str, str], Traffic] = {}
         for group in self._groups:
             count = group.message_count
             for index, release in enumerate(group.releases):
                 lost, pair = group.lost.get(index, 0), (group.sender, group.receivers[index])
                 held, dropped = (count - lost) * (release > _NEVER), count * (release == _NEVER)
                 sent = Traffic(count, group.size_bytes, held, dropped, lost)
-                found[pair] = found[pair] + sent if pair in found else sent
-        return dict(sorted(found.items()))
+                by_pair[pair] = by_pair[pair] + sent if pair in by_pair else sent
+        return dict(sorted(by_pair.items()))
 
     def worst_loss(self) -> float:
         """Return the probability that a message is never delivered: the same for every pair."""
@@ -164,7 +164,7 @@ class UniformNetwork:
                 lost += count
         return Traffic(messages, size_bytes, held, dropped, lost)
 
-    def _group(self, lane: "_Lane", sender: str, receivers: tuple[str, ...]) -> "_Group":
+    def _find_group(self, lane: "_Lane", sender: str, receivers: tuple[str, ...]) -> "_Group":
         """The group of these receivers under the current partitions."""
         now_us, group = self._clock.now_us, lane.groups.get(receivers)
         if group is not None and now_us < group.until_us:
@@ -172,7 +172,7 @@ class UniformNetwork:
         until_us = self._changes_us[bisect_right(self._changes_us, now_us)]
         key = self._side_of[sender], until_us
         if key not in self._releases:
-            to = {side: self._release(key[0], side) for side in self._sides.values()}
+            to = {side: self._release_us(key[0], side) for side in self._sides.values()}
             self._releases[key] = {each: to[side] for each, side in self._side_of.items()}
         releases = tuple(map(self._releases[key].__getitem__, receivers))
         targets = tuple(map(self._targets.__getitem__, compress(receivers, releases)))
@@ -182,7 +182,7 @@ class UniformNetwork:
         self._groups.append(group)
         return group
 
-    def _release(self, here: str, there: str) -> int:
+    def _release_us(self, here: str, there: str) -> int:
         """When the partitions release a message that is sent now, or `_AT_ONCE`, or `_NEVER`."""
         holds = cuts_between([each for each in self._partitions if not each.drop], here, there)
         drops = cuts_between([each for each in self._partitions if each.drop], here, there)
@@ -191,12 +191,12 @@ class UniformNetwork:
             return _NEVER
         return _AT_ONCE if release == self._clock.now_us else release
 
-    def _disturbed(self, lane: "_Lane", delays: list[int]) -> tuple[Iterable[Target], list[int]]:
+    def _apply_faults(self, lane: "_Lane", delays: list[int]) -> tuple[Iterable[Target], list[int]]:
         """The receivers that a message reaches despite partitions and loss, and its delays."""
         group, now_us = lane.group, self._clock.now_us
         releases = list(group.releases)
-        for index, chance in enumerate(lane.chances(len(delays)) if self._loss else ()):
-            if chance < self._loss and releases[index] != _NEVER:
+        for index, sample in enumerate(lane.chances(len(delays)) if self._loss else ()):
+            if sample < self._loss and releases[index] != _NEVER:
                 group.lost[index] = group.lost.get(index, 0) + 1
                 releases[index] = _NEVER
         return map(self._targets.__getitem__, compress(group.receivers, releases)), [
@@ -237,8 +237,8 @@ class _Lane:
         self.groups: dict[tuple[str, ...], _Group] = {}
         self._latency = latency
         self._blocks = blocks
-        self._generator = lane_stream(seed, sender)
-        self._losses: np.random.Generator | None = None
+        self._rng = lane_stream(seed, sender)
+        self._loss_rng: np.random.Generator | None = None
         self._name = (seed, sender)
         self._delays: list[int] = []
         self._next = 0
@@ -247,7 +247,7 @@ class _Lane:
         """The next delays: whole microseconds, each at least one."""
         start, end = self._next, self._next + count
         if end > len(self._delays):
-            drawn = draw(self._latency, self._generator, self._blocks * block_of(count))
+            drawn = draw(self._latency, self._rng, self._blocks * block_of(count))
             self._delays = self._delays[start:] + whole_us(drawn).tolist()
             start, end = 0, count
         self._next = end
@@ -255,8 +255,8 @@ class _Lane:
 
     def chances(self, count: int) -> list[float]:
         """Uniform random numbers in [0, 1)."""
-        if self._losses is None:
+        if self._loss_rng is None:
             seed, sender = self._name
-            self._losses = stream(seed, "swift/loss", sender)
-        found: list[float] = self._losses.random(count).tolist()
-        return found
+            self._loss_rng = stream(seed, "swift/loss", sender)
+        samples: list[float] = self._loss_rng.random(count).tolist()
+        return samples
