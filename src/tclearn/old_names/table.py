@@ -64,6 +64,7 @@ MOVED: Final = {
     "scenarios.adversaries": "simulation.adversaries",
     "scenarios.adversaries.conduct": "simulation.adversaries.fault_model",
     "scenarios.agreement": "simulation.consensus_only",
+    "scenarios.agreement.flat_coalition": "simulation.consensus_only.fast_path",
     "scenarios.articles": "studies.papers",
     "scenarios.cli": "cli",
     "scenarios.coalition": "simulation.coalition",

@@ -16,6 +16,8 @@ from functools import lru_cache
 import numpy as np
 import numpy.typing as npt
 
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import (
     PrePrepare,
     Statement,
@@ -31,7 +33,6 @@ from ..engine.network import uniform
 from ..engine.network.delays import draw, drawn_singly, sampled
 from ..engine.network.partitions import Disturbances
 from .checker import Checker
-from .flat_coalition import KEPT_MAX, FlatCoalition, Numbers, flat_coalition
 from .outcome import Decision, SlotLatency, TrialOutcome
 from .trial import Trial
 from .values import accepts, proposal_of, reason_of, values_of
@@ -42,11 +43,60 @@ _LEADER = 0
 _VOTES = {"majority": 1, "authority": 0, "pbft": 2}
 """The supported protocols, with the broadcasts of each hospital after its verdict."""
 
+_CACHE_SIZE = 256
+"""The number of statement sizes and coalitions cached for the next replication."""
+
+Numbers = npt.NDArray[np.int64]
+"""Indices of hospitals in the order of their names."""
 Times = npt.NDArray[np.int64]
 """Simulated microseconds."""
 
 NEVER = np.iinfo(np.int64).max // 4
 """Later than every event."""
+
+
+@dataclass(frozen=True, slots=True)
+class FlatCoalition:
+    """Hospitals under one flat quorum set."""
+
+    names: tuple[NodeId, ...]
+    """The hospitals, sorted: the first one leads slot 1, and view 0 of PBFT."""
+    threshold: int
+    """The size of a quorum."""
+    blocking: int
+    """The size of a blocking set."""
+    validators: Numbers
+    """The hospitals that count, ascending."""
+    authority: int
+    """The deciding hospital under the protocol `authority`."""
+
+
+def _find_flat_coalition(trial: Trial) -> FlatCoalition | None:
+    """The coalition, if all hospitals share one satisfiable flat quorum set."""
+    sets = iter(trial.quorum_sets.values())
+    first = next(sets)
+    if first.inner_sets or any(each is not first and each != first for each in sets):
+        return None
+    names = trial.hospitals
+    return _build_flat_coalition(first, names, trial.authority or names[0])
+
+
+@lru_cache(_CACHE_SIZE)
+def _build_flat_coalition(
+    quorum_set: QuorumSet, names: tuple[NodeId, ...], authority: NodeId
+) -> FlatCoalition | None:
+    counted = set(quorum_set.validators)
+    numbers = [number for number, name in enumerate(names) if name in counted]
+    # Sizes are computed from the length of a name, so each character must be one byte.
+    unfit = any(not name.isascii() or hospital_of(name) != name for name in names)
+    satisfiable = 1 <= quorum_set.threshold <= len(numbers)
+    if unfit or not satisfiable or len(counted) < quorum_set.entry_count:
+        return None
+    if authority not in names:
+        return None
+    blocking = quorum_set.entry_count - quorum_set.threshold + 1
+    validators = np.array(numbers, np.int64)
+    return FlatCoalition(names, quorum_set.threshold, blocking, validators, names.index(authority))
 
 
 def serves(trial: Trial) -> bool:
@@ -60,12 +110,12 @@ def serves(trial: Trial) -> bool:
         and len(trial.quorum_sets) > 1
         and uniform.serves(trial.network, Disturbances())
     )
-    return plain and flat_coalition(trial) is not None
+    return plain and _find_flat_coalition(trial) is not None
 
 
 def play(trial: Trial) -> TrialOutcome | None:
     """Compute a supported trial; None if it needs the event engine after all."""
-    coalition = flat_coalition(trial)
+    coalition = _find_flat_coalition(trial)
     if coalition is None:
         return None
     run = _Run(trial, coalition)
@@ -346,7 +396,7 @@ def _nth_arrival_us(heard: Times, who: Numbers, needed: int) -> Times:
     return ordered[:, needed - 1]
 
 
-@lru_cache(KEPT_MAX)
+@lru_cache(_CACHE_SIZE)
 def _sizes(
     statement: Statement, names: tuple[NodeId, ...], signature_bytes: int
 ) -> npt.NDArray[np.int64]:
