@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from tclearn.formatting.humanize import or_dash, percent_of_one, plural
+from tclearn.formatting.humanize import or_dash, percent_of_one, plural, threshold_words
 from tclearn.formatting.parts import Span, Table
 from tclearn.ledger.errors import StoreError
 from tclearn.studies.results import StudyResults
@@ -147,12 +147,13 @@ def _tabulate_thresholds(results: StudyFacts) -> Part:
             *row,
             Span(or_dash(each.located), number=True),
             Span(_format_share(each.located_fraction), number=True),
+            threshold_words(each.interval, provisional=bool(each.provisional)),
             Span(str(each.replications), number=True),
             each.provisional or each.note,
         )
         for row, each in zip(table.rows, results.thresholds, strict=True)
     ]
-    columns = (*table.columns, "located", "of all", "replications", "note")
+    columns = (*table.columns, "located", "of all", "between", "replications", "note")
     return Table(columns, rows, key="thresholds", title="Every threshold", filtered=len(rows) > 12)
 
 
